@@ -25,13 +25,16 @@ orbitmq_module(NAME store
     index/key_index.cc
     lifecycle/checkpoint.cc
     lifecycle/checkpointer.cc
+    lifecycle/log_tail.cc
     lifecycle/recovery.cc
     lifecycle/retention.cc
     lifecycle/topic_cleaner.cc
     lifecycle/topic_expiry.cc
     log/commit_log.cc
     log/crc_ranges.cc
+    log/flush_mark.cc
     log/log_scanner.cc
+    log/log_search.cc
     log/segment_file.cc
     log/tail_backup.cc
     queue/clock_setbacks.cc

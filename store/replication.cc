@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
+#include "store/api/store_files.h"
 #include "store/log/log_scanner.h"
 
 namespace orbitmq::store {
@@ -47,7 +48,21 @@ bool Replication::CanReadFromMemory(LogOffset from) {
   return deps_.commit_log.CanReadByReference(from, deps_.commit_log.appended());
 }
 
+void Replication::MarkReplicated() {
+  if (marked_replicated_.load() || marked_replicated_.exchange(true)) return;
+  (void)deps_.executors.disk->Post([this] {
+    FileSystem& files = deps_.env.files();
+    const std::string path = PathOf(deps_.options.root, StoreFile::kReplicated);
+    if (files.Exists(path)) return;
+    Status status = files.Open(path, OpenMode::kCreate).status();
+    if (status.ok()) status = files.SyncDirectory(DirectoryOf(path));
+    if (status.fatal()) deps_.write_state.Fail(status);
+    marked_replicated_.store(status.ok());
+  });
+}
+
 void Replication::SetReplicaProgress(const ReplicaProgress& progress) {
+  if (progress.in_sync > 1) MarkReplicated();
   if (deps_.commit_log.ExchangeDeliverable(progress.deliverable) < progress.deliverable)
     deps_.dispatcher.Signal();
   deps_.writes.acks().Set(progress);
@@ -59,6 +74,7 @@ void Replication::AppendReplica(ReplicaChunk chunk, Completion<LogOffset> done) 
                 "cannot append replicated records: this store is not a follower or is resyncing"));
     return;
   }
+  MarkReplicated();
   deps_.writes.AppendReplica(std::move(chunk), std::move(done));
 }
 

@@ -72,6 +72,8 @@ class Replication final : public ReplicatedLog {
   struct Truncation : Dispatcher::LogTruncation {
     Completion<Done> done;
   };
+  // Tells mqstore repair that another broker may have the messages that it would discard.
+  void MarkReplicated();
   WallTime LastKeptStoreTime(const Truncation& truncation) const;
   void BeginTruncation(Truncation truncation);
   void PauseDispatch(std::shared_ptr<Truncation> truncation);
@@ -98,6 +100,7 @@ class Replication final : public ReplicatedLog {
 
   Dependencies deps_;
   std::atomic<uint64_t> generation_{1};
+  std::atomic<bool> marked_replicated_{false};
   std::atomic<bool> busy_{false};  // A truncation or role change is in progress.
   Timer idle_timer_;               // Owned by the disk executor.
   Mutex mutex_;

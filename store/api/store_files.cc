@@ -53,6 +53,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kOrbitmqDirectory, "orbitmq/", kKeep, kBeforeLog, kReplace, kNone},
     {kFormatLevel, "orbitmq/format_level", kKeep, kUnchanged, kReplace, kNone},
     {kExactCheckpoint, "orbitmq/checkpoint", kDiscard, kCheckpoint, kReplace, kAgainstLog},
+    {kFlushMark, "orbitmq/flushed", kKeep, kOmit, kReplace, kAgainstLog},
     // The padding that a repair writes has no record CRC.
     {kRecordCrcRanges, "orbitmq/record_crc", kDiscardIfLogChanged, kUnchanged, kReplace, kAgainstLog},
     {kDeletedTopics, "orbitmq/deleted_topics", kKeep, kUnchanged, kReplace, kNone},
@@ -65,6 +66,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kLeaderClaim, "orbitmq/leader_claim", kKeep, kOmit, kReplace, kNone},
     {kRunId, "orbitmq/run_id", kKeep, kOmitButWatch, kReplace, kNone},
     {kUndecidedLog, "orbitmq/undecided_log", kKeep, kOmit, kReplace, kNone},
+    {kReplicated, "orbitmq/replicated", kKeep, kOmit, kReplace, kNone},
     {kRestored, "orbitmq/restored", kKeep, kOmit, kReplace, kNone},
     {kArchiveRestored, "orbitmq/archive_restored", kKeep, kOmit, kReplace, kNone},
     {kEndedTransactions, "orbitmq/ended_transactions.json", kKeep, kBeforeLog, kReplace, kJson},

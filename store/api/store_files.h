@@ -45,6 +45,7 @@ enum class StoreFile : uint8_t {
   kOrbitmqDirectory,
   kFormatLevel,
   kExactCheckpoint,
+  kFlushMark,
   kRecordCrcRanges,
   kDeletedTopics,
   kDeletedTopicsJournal,
@@ -55,6 +56,7 @@ enum class StoreFile : uint8_t {
   kLeaderClaim,
   kRunId,
   kUndecidedLog,
+  kReplicated,  // Exists once the log has been copied to or from another broker.
   // Exists from a restore until the broker first takes a fixed role. The log was shortened on purpose, so a
   // starting master must not complete it from a slave.
   kRestored,

@@ -212,6 +212,11 @@ Status SaveApacheCheckpoint(FileSystem& files, const std::string& root, const Ap
 
 uint32_t CheckpointCrc(const ApacheCheckpoint& checkpoint) { return Crc32(checkpoint.Encode()); }
 
+bool ExactCheckpoint::Matches(const ApacheCheckpoint& apache) const {
+  const uint32_t crc = CheckpointCrc(apache);
+  return crc == apache_crcs[0] || crc == apache_crcs[1];
+}
+
 void ExactCheckpoint::AddEncoded(const QueueBounds& bounds) {
   ByteWriter writer(encoded_queues);
   WriteBounds(writer, bounds);

@@ -76,6 +76,8 @@ struct ExactCheckpoint {
   std::string encoded_queues;
   uint32_t encoded_count = 0;
 
+  // Whether no other broker has written `apache` since this checkpoint was written.
+  bool Matches(const ApacheCheckpoint& apache) const;
   // Like adding to `queues`, for a checkpoint that is only written. Makes no allocation per queue.
   void AddEncoded(const QueueBounds& bounds);
   std::string Encode() const;       // A complete file with a single frame.

@@ -43,6 +43,8 @@ Status Checkpointer::BeginTruncation(const Dispatcher::LogTruncation& truncation
   file_.Invalidate();
   saved_dispatched_ = {-1};
   synced_below_ = std::min(synced_below_, truncation.to);
+  const LogOffset kept = truncation.discard_all ? LogOffset{0} : truncation.to;
+  if (Status s = deps_.flusher.mark().Reset(kept); !s.ok()) return s;
   if (Status s = DropExactCheckpoint(deps_.files, deps_.options.root); !s.ok()) return s;
   ApacheCheckpoint next = apache_checkpoint_.WithoutQueuesAndIndex();
   next.physic_time_ms = std::min(next.physic_time_ms, ToEpochMillis(truncation.last.store_time));

@@ -9,8 +9,8 @@
 #include "common/message/names.h"
 #include "store/api/inner_batch.h"
 #include "store/api/store_files.h"
+#include "store/log/flush_mark.h"
 #include "store/log/segment_file.h"
-#include "store/log/tail_backup.h"
 #include "store/queue/light_queues.h"
 #include "store/queue/unit_checker.h"
 
@@ -23,29 +23,10 @@ constexpr int64_t kRecordsPerWriteOut = 4096;
 // How many queue units may be buffered while the disk is full: 64 MiB.
 constexpr int64_t kBufferedUnitsMax = (int64_t{64} << 20) / kUnitBytes;
 
-// How far to read past a log end that consists of zeros. The rest of the segment is mostly a hole.
-constexpr int64_t kZeroTailCheckBytes = int64_t{64} << 10;
+constexpr Duration kProgressInterval = std::chrono::seconds(5);
 
 // Records compared per segment to check that the queues were built from this log.
 constexpr int kRecordsCompared = 16;
-
-// The offset after the last non-zero byte in [from, to) of a segment; `from` if all bytes are zero.
-Result<LogOffset> EndOfNonZeroBytes(const SegmentFile& segment, LogOffset from, LogOffset to) {
-  std::string buffer(size_t{1} << 20, '\0');
-  LogOffset end = from;
-  for (LogOffset at = from; at < to;) {
-    const auto count = static_cast<size_t>(std::min<int64_t>(to - at, int64_t{1} << 20));
-    if (Status s = segment.Read(at, std::span(buffer).first(count)); !s.ok()) return s;
-    const size_t last = std::string_view(buffer).substr(0, count).find_last_not_of('\0');
-    if (last != std::string_view::npos) end = at + static_cast<int64_t>(last) + 1;
-    at += static_cast<int64_t>(count);
-    if (at == to) break;
-    const Result<LogOffset> data = segment.SkipHole(at);
-    if (!data.ok()) return data;
-    at = *data;
-  }
-  return end;
-}
 
 LogOffset EndOfFiles(const CommitLog& log) {
   const auto segments = log.segments();
@@ -101,6 +82,7 @@ Result<Recovery::Outcome> Recovery::Run() {
                                  .exact_last_record = exact.ok() ? exact->last_record : LogOffset{0}});
   if (!ranges.ok()) return ranges.status();
   out_.crc_ranges = *std::move(ranges);
+  if (Status s = LoadEvidence(exact); !s.ok()) return s;
   auto used_exact = TryExactCheckpoint(exact);
   if (!used_exact.ok()) return used_exact.status();
   source_ = *used_exact ? Source::kExact : Source::kFiles;
@@ -109,8 +91,11 @@ Result<Recovery::Outcome> Recovery::Run() {
   }
   if (Status s = FinishDeletions(); !s.ok()) return s;
   out_.report.scan_begin = scan_begin_;
-  if (Status s = Scan(); !s.ok()) return s;
-  if (Status s = TruncateLog(); !s.ok()) return s;
+  if (Status s = RestoreLostUnits(); !s.ok()) return s;
+  LogTail tail({deps_.files, deps_.clock, deps_.log, deps_.options, deps_.commit_log, out_.crc_ranges},
+               evidence_, out_.last.log_offset, scan_begin_);
+  if (Status s = Scan(tail); !s.ok()) return s;
+  if (Status s = TruncateLog(tail); !s.ok()) return s;
   if (Status s = TruncateQueues(); !s.ok()) return s;
   const LogOffset log_min = deps_.commit_log.min();
   for (DeletedTopics* tombstones : {&deps_.deleted, &deps_.purged}) {
@@ -143,7 +128,8 @@ Result<Recovery::Outcome> Recovery::Run() {
 // Everything below a checkpoint was synced, so a crash cannot explain missing segments there.
 Status Recovery::CheckAgainstCheckpoints(const Result<ExactCheckpoint>& exact) const {
   if (deps_.options.accept_missing_log) return {};
-  if (exact.ok() && MatchesApacheCheckpoint(*exact) && exact->dispatched > EndOfFiles(deps_.commit_log)) {
+  if (exact.ok() && exact->Matches(out_.apache_checkpoint) &&
+      exact->dispatched > EndOfFiles(deps_.commit_log)) {
     return MissingSegmentsError(deps_.commit_log, "orbitmq/checkpoint refers", exact->dispatched);
   }
   if (deps_.commit_log.segments()->empty() && out_.apache_checkpoint.physic_time_ms > 0) {
@@ -209,14 +195,22 @@ std::optional<LogOffset> Recovery::FindConflictingRecord(const MessageView& reco
   return recreated ? std::nullopt : std::optional(indexed_at);
 }
 
-// Whether no other broker has written its checkpoint since `exact` was written.
-bool Recovery::MatchesApacheCheckpoint(const ExactCheckpoint& exact) const {
-  const uint32_t crc = CheckpointCrc(out_.apache_checkpoint);
-  return crc == exact.apache_crcs[0] || crc == exact.apache_crcs[1];
+Status Recovery::LoadEvidence(const Result<ExactCheckpoint>& exact) {
+  evidence_.crashed = !out_.report.clean_shutdown;
+  evidence_.flushed_time_ms = out_.apache_checkpoint.physic_time_ms;
+  if (exact.ok() && !exact->Matches(out_.apache_checkpoint)) {
+    // The other broker may have truncated the log, and the checkpoint that shows its visit is about to go.
+    return FlushMark().Open(deps_.files, deps_.options.root, {0});
+  }
+  const auto mark = FlushMark::Load(deps_.files, deps_.options.root);
+  if (!mark.ok()) return mark.status();
+  evidence_.clears_tail = exact.ok() || mark->value > 0;
+  evidence_.flushed = std::max(*mark, exact.ok() ? exact->dispatched : LogOffset{0});
+  return {};
 }
 
 bool Recovery::IsStale(const ExactCheckpoint& exact) {
-  if (!MatchesApacheCheckpoint(exact)) return true;
+  if (!exact.Matches(out_.apache_checkpoint)) return true;
   const auto segments = deps_.commit_log.segments();
   if (segments->empty()) return exact.dispatched.value != 0;
   if (exact.dispatched < segments->front()->begin() || exact.dispatched > segments->back()->end())
@@ -319,6 +313,7 @@ Status Recovery::StartFromFiles() {
   }
   if (Status s = CheckAgainstQueues(queues_end); !s.ok()) return s;
   if (Status s = CheckQueuesMatchLog(*synced_below); !s.ok()) return s;
+  if (out_.report.clean_shutdown) evidence_.flushed = std::max(evidence_.flushed, queues_end);
   const bool queues_lost = system_queue_lost_ || queues_end.value == 0;
   if (queues_lost && out_.apache_checkpoint.logics_time_ms > 0) {
     if (Status s = BeginRebuild(); !s.ok()) return s;
@@ -453,35 +448,61 @@ Status Recovery::WriteOut(size_t queues_max, IndexFile::WriteMode index_mode) {
   return written.ok() ? written : DeferIfDiskFull(written);
 }
 
-Status Recovery::Scan() {
+// A queue without files stays absent, because Apache's broker leaves no other trace of a deleted topic.
+bool Recovery::RestoreUnit(const MessageView& record, std::string_view topic, QueueId id, QueueOffset at) {
+  const auto queue = deps_.queues.Find(topic, id);
+  if (queue == nullptr || record.log_offset < queue->end_log_offset() || deps_.deleted.Covers(topic, record))
+    return false;
+  // Only deleted records can be missing in between. Any other gap suggests that this record's header is
+  // corrupt.
+  const QueueOffset end = queue->range().max;
+  if (at < end || (at > end && queue->end_log_offset() > deps_.commit_log.min())) return false;
+  const QueueUnit unit{record.log_offset, record.total_bytes, TagsCodeOf(record, deps_.options.delay_levels)};
+  const auto kind =
+      IsInnerBatch(record.sys_flag) ? QueueTable::Record::kInnerBatch : QueueTable::Record::kSingle;
+  return deps_.queues.Put(topic, id, {unit, at, MessageCountOf(record), record.store_time}, kind) ==
+         ConsumeQueue::PutOutcome::kStored;
+}
+
+Status Recovery::RestoreLostUnits() {
+  if (source_ == Source::kExact) return {};
+  LogOffset from = dispatch_from_;
+  for (const auto& queue : deps_.queues.All()) from = std::min(from, queue->end_log_offset());
+  int64_t restored = 0;
+  MonoTime reported = deps_.clock.Monotonic();
+  for (const auto all = deps_.commit_log.segments(); const auto& segment : *all) {
+    const LogOffset end = std::min(segment->end(), dispatch_from_);
+    if (end <= std::max(from, segment->begin())) continue;
+    if (deps_.clock.Monotonic() - reported >= kProgressInterval) {
+      reported = deps_.clock.Monotonic();
+      deps_.log.Info("checking the ends of the queues against the log",
+                     {{"bytes_left", dispatch_from_ - segment->begin()}});
+    }
+    LogScanner scanner(deps_.commit_log, segment->begin(), LogScanner::BodyChecks::kTrust);
+    while (scanner.Next() == LogScanner::Found::kRecord && scanner.record().log_offset < end) {
+      const MessageView& record = scanner.record();
+      if (!IsQueued(record.sys_flag)) continue;
+      restored += RestoreUnit(record, record.topic, record.queue_id, record.queue_offset) ? 1 : 0;
+      for (const auto& [name, at] : LightQueuePositionsOf(record))
+        restored += RestoreUnit(record, name, 0, at) ? 1 : 0;
+    }
+    if (scanner.why().ok()) continue;
+    if (scanner.why().code() != StatusCode::kCorrupt) return scanner.why().Annotate("recovery");
+    deps_.log.Error("the commit log is corrupt; run mqstore verify", {{"status", scanner.why().ToString()}});
+  }
+  if (restored > 0) deps_.log.Warn("restored lost consume queue entries from the log", {{"count", restored}});
+  return {};
+}
+
+Status Recovery::Scan(LogTail& tail) {
   dispatched_end_ = scan_begin_;
   out_.last_dispatched = out_.last;
-  LogScanner scanner(deps_.commit_log, scan_begin_, LogScanner::BodyChecks::kVerify, &out_.crc_ranges);
-  log_end_ = scan_begin_;
+  const LogScanner& scanner = tail.scanner();
   for (;;) {
-    const auto found = scanner.Next();
-    if (found == LogScanner::Found::kFailed) return scanner.why().Annotate("recovery");
-    if (found == LogScanner::Found::kCorrupt) {
-      if (Status s = CheckIsTornTail(scanner); !s.ok()) return s;
-      out_.report.truncation_reason = scanner.why().text();
-      deps_.log.Error("the commit log ends in a corrupt record; truncating the log there",
-                      {{"status", scanner.why().ToString()}});
-    }
-    if (found != LogScanner::Found::kRecord) {
-      log_end_ = scanner.position();
-      log_ends_in_zeros_ = found == LogScanner::Found::kEnd;
-      break;
-    }
+    const auto more = tail.Next();
+    if (!more.ok()) return more.status();
+    if (!*more) break;
     const MessageView& record = scanner.record();
-    if (!out_.report.clean_shutdown && !scanner.record_crc_checked() && scanner.LacksSector()) {
-      log_end_ = record.log_offset;
-      out_.report.truncation_reason =
-          "the last record is missing a disk sector of its header, topic or properties";
-      deps_.log.Warn(
-          "the last record is missing a disk sector of its topic or properties; truncating the log there",
-          {{"log_offset", log_end_.value}});
-      break;
-    }
     ++out_.report.records_scanned;
     if (scanner.record_crc_checked()) ++out_.report.record_crcs_checked;
     if (Status s = AddToQueueAndIndex(record); !s.ok()) return s;
@@ -494,63 +515,16 @@ Status Recovery::Scan() {
       if (Status s = WriteOut(SIZE_MAX, IndexFile::WriteMode::kIfBufferFull); !s.ok()) return s;
     }
   }
+  log_end_ = tail.end();
   if (out_.disk_full.ok()) dispatched_end_ = log_end_;
   return WriteOut(SIZE_MAX, IndexFile::WriteMode::kAll);
 }
 
-Status Recovery::CheckIsTornTail(const LogScanner& scanner) {
-  const auto corruption = scanner.ClassifyCorruption();
-  tail_has_records_ = corruption != LogScanner::Corruption::kAtEnd;
-  if (source_ == Source::kExact) {
-    // Nothing above the checkpoint is known to be synced, but it may have been acknowledged.
-    if (corruption != LogScanner::Corruption::kNotTorn) return {};
-    return {StatusCode::kCorrupt,
-            StrCat("the commit log is corrupt before its end: ", scanner.why().text(),
-                   ". Replace this replica if another is intact; mqstore repair discards the message")};
-  }
-  const auto segments = deps_.commit_log.segments();
-  for (const auto& segment : *segments) {
-    if (segment->begin() <= scanner.position()) continue;
-    LogScanner later(deps_.commit_log, segment->begin(), LogScanner::BodyChecks::kVerify);
-    if (later.Next() != LogScanner::Found::kRecord || later.record().log_offset != segment->begin()) continue;
-    if (ToEpochMillis(later.record().store_time) >= out_.apache_checkpoint.physic_time_ms) continue;
-    return {StatusCode::kCorrupt,
-            StrCat("the commit log is corrupt before its end: ", scanner.why().text(), "; ", segment->path(),
-                   " follows it and contains synced messages, so this is not a torn tail. Nothing was "
-                   "changed. Restore the corrupt file from a backup, or move it and all older files away to "
-                   "continue without their messages")};
-  }
-  return {};
-}
-
-void Recovery::KeepTail(LogOffset end) {
-  const auto backup =
-      BackUpTail(deps_.files, deps_.options.root, deps_.commit_log, log_end_, end, deps_.clock.WallMillis());
-  deps_.log.Warn("the truncated tail has valid records",
-                 {{"backup", backup.ok() ? backup->directory : backup.status().ToString()}});
-}
-
-Status Recovery::TruncateLog() {
+Status Recovery::TruncateLog(LogTail& tail) {
   if (BugInjected(Bug::kKeepTornTail)) return {};
-  // A clean OrbitMQ shutdown leaves nothing after the end.
-  if (log_ends_in_zeros_ && out_.report.clean_shutdown && source_ == Source::kExact) return {};
-  LogOffset tail_end = log_end_;  // With a margin, because a record can end in zeros.
-  for (const auto all = deps_.commit_log.segments(); const auto& segment : *all) {
-    if (segment->end() <= log_end_) continue;
-    const LogOffset from = std::max(segment->begin(), log_end_);
-    const LogOffset to =
-        log_ends_in_zeros_ ? std::min(segment->end(), from + kZeroTailCheckBytes) : segment->end();
-    auto end = EndOfNonZeroBytes(*segment, from, to);
-    if (!end.ok()) return end.status();
-    out_.report.truncated_bytes += *end - from;
-    if (*end > from) tail_end = std::min(segment->end(), *end + kZeroTailCheckBytes);
-  }
-  if (tail_has_records_) KeepTail(tail_end);
-  if (out_.report.truncated_bytes > 0) {
-    deps_.log.Warn("truncated trailing bytes after the end of the commit log",
-                   {{"log_end", log_end_.value}, {"bytes", out_.report.truncated_bytes}});
-  }
-  if (Status s = deps_.commit_log.TruncateInPlace(log_end_); !s.ok()) return s;
+  out_.report.truncation_reason = tail.reason();
+  out_.report.truncated_bytes = tail.trailing_bytes();
+  if (Status s = tail.Truncate(); !s.ok()) return s;
   // A killed process may leave records that are only in the page cache, and from now on they count as
   // flushed.
   return out_.report.clean_shutdown ? Status() : deps_.commit_log.SyncRange(scan_begin_, log_end_);

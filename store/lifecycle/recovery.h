@@ -7,7 +7,7 @@
 #include "common/env/log.h"
 #include "store/api/topic_command.h"
 #include "store/lifecycle/checkpoint.h"
-#include "store/log/log_scanner.h"
+#include "store/lifecycle/log_tail.h"
 #include "store/write/dispatcher.h"
 
 namespace orbitmq::store {
@@ -23,8 +23,8 @@ namespace orbitmq::store {
 //  3. The log is truncated after the last complete record, and queues and index are truncated to match.
 //
 // Recovery fails if the newest segments, or all of them, are missing, or if the queues were built from a
-// different log (decision 0070): most likely a disk is not mounted, or the wrong one is. Corruption that is
-// followed by synced records is not a torn tail: recovery then changes nothing and reports its location.
+// different log (decision 0070): most likely a disk is not mounted, or the wrong one is. It also fails if the
+// log is corrupt before its end; see LogTail.
 //
 // Threads: one, before the store's executors run.
 class Recovery final {
@@ -59,7 +59,7 @@ class Recovery final {
   enum class Source : uint8_t { kExact, kFiles };
   // Returns true if the exact checkpoint was used.
   Result<bool> TryExactCheckpoint(const Result<ExactCheckpoint>& exact);
-  bool MatchesApacheCheckpoint(const ExactCheckpoint& exact) const;
+  Status LoadEvidence(const Result<ExactCheckpoint>& exact);
   bool IsStale(const ExactCheckpoint& exact);
   Status StartFromFiles();
   Status BeginRebuild();
@@ -73,15 +73,17 @@ class Recovery final {
   // Completes topic deletions that a crash interrupted.
   Status FinishDeletions();
   Result<LogOffset> FindSyncedBoundary();
-  Status Scan();
+  // Without the exact checkpoint, zeroed units look like the end of their queue. Finds their records in the
+  // log below dispatch_from_.
+  Status RestoreLostUnits();
+  bool RestoreUnit(const MessageView& record, std::string_view topic, QueueId id, QueueOffset at);
+  Status Scan(LogTail& tail);
   Status Execute(const TopicCommand& command, const MessageView& record);
   Status AddToQueueAndIndex(const MessageView& record);
   Status WriteOut(size_t queues_max, IndexFile::WriteMode index_mode);
   // If `why` is a disk-full error, defers all further queue and index writes and returns OK.
   Status DeferIfDiskFull(const Status& why);
-  Status CheckIsTornTail(const LogScanner& scanner);
-  void KeepTail(LogOffset end);  // Only logs a failure, because a full disk must not prevent a start.
-  Status TruncateLog();
+  Status TruncateLog(LogTail& tail);
   Status TruncateQueues();
   void HidePurgedAndExpired();
 
@@ -95,9 +97,8 @@ class Recovery final {
   int64_t buffered_units_ = 0;      // Units buffered since the disk filled up.
   LogOffset log_end_;
   LogOffset log_min_before_;
-  bool log_ends_in_zeros_ = false;
-  bool tail_has_records_ = false;  // Valid ones follow the corrupt record at log_end_.
-  TopicFloors floors_;             // From the scanned records.
+  LogTail::Evidence evidence_;
+  TopicFloors floors_;  // From the scanned records.
 };
 
 }  // namespace orbitmq::store

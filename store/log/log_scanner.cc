@@ -85,29 +85,34 @@ bool LogScanner::LacksSector() const {
   return false;
 }
 
-LogScanner::Corruption LogScanner::ClassifyCorruption() const {
+Result<bool> LogScanner::MayBeTorn() const {
   constexpr int64_t kSearchedBytes = int64_t{16} << 20;  // Exceeds the largest record.
   constexpr size_t kZerosMin = 16;
   constexpr size_t kLeadingZerosMax = 3;  // In a record's size, so that it survives the loss of these bytes.
   std::string bytes(static_cast<size_t>(std::min(kSearchedBytes, segment_->end() - position_)), '\0');
-  if (!segment_->Read(position_, bytes).ok()) return Corruption::kAtEnd;
+  if (Status s = segment_->Read(position_, bytes); !s.ok()) return s;
+  Status failure;
   const auto is_record = [&](size_t at) {
-    return at < bytes.size() &&
-           LogScanner(log_, position_ + static_cast<int64_t>(at), BodyChecks::kVerify, ranges_).Next() ==
-               Found::kRecord;
+    if (at >= bytes.size()) return false;
+    LogScanner probe(log_, position_ + static_cast<int64_t>(at), BodyChecks::kVerify, ranges_);
+    const Found found = probe.Next();
+    if (found == Found::kFailed) failure = probe.why();
+    return found == Found::kRecord;
   };
   // A search is the last resort, because it also finds a record inside a body.
   const auto head = ReadRecordHead(bytes);
   size_t next = head ? static_cast<size_t>(head->total_bytes) : FindRecordBegin(bytes, 1);
   const bool size_is_right = head && is_record(next);
   if (head && !size_is_right) next = ActualSizeOf(bytes);
-  if (!is_record(next)) return Corruption::kAtEnd;
+  const bool followed = size_is_right || is_record(next);
+  if (!failure.ok()) return failure;
+  if (!followed) return true;
   auto end = static_cast<size_t>(kSectorBytes - (position_ - segment_->begin()) % kSectorBytes);
   if (size_is_right && end <= kLeadingZerosMax) end += kSectorBytes;
   for (; end <= next + kLeadingZerosMax; end += kSectorBytes) {
-    if (bytes.find_first_not_of('\0', end - std::min(end, kZerosMin)) >= end) return Corruption::kMaybeTorn;
+    if (bytes.find_first_not_of('\0', end - std::min(end, kZerosMin)) >= end) return true;
   }
-  return Corruption::kNotTorn;
+  return false;
 }
 
 LogScanner::Found LogScanner::CheckCrc(std::string_view bytes, const MessageView& record) {

@@ -35,13 +35,9 @@ class LogScanner final {
   // leave the last ones zero. Intended for records without a checked record CRC. Only their body has a CRC,
   // so this inspects the header, topic and properties.
   bool LacksSector() const;
-  enum class Corruption : uint8_t {
-    kAtEnd,      // No valid record follows it.
-    kMaybeTorn,  // One follows, but a sector in between ends in zeros, as after a lost write.
-    kNotTorn,    // A crash cannot explain it.
-  };
-  // Call after kCorrupt.
-  Corruption ClassifyCorruption() const;
+  // Call after kCorrupt. False if a crash cannot explain the corruption: a valid record follows this one, and
+  // no sector in between ends in zeros, as after a lost write.
+  Result<bool> MayBeTorn() const;
   // After kRecord, the end of that record; otherwise where the scan stopped.
   LogOffset position() const { return position_; }
   const Status& why() const { return why_; }

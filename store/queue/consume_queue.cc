@@ -312,7 +312,10 @@ void ConsumeQueue::MarkRemoved() {
 }
 
 // Keeps the file of LastHiddenUnit.
-Status ConsumeQueue::RemoveExpired() { return directory().RemoveBelow(unit_range().min.value - 1); }
+Status ConsumeQueue::RemoveExpired() {
+  if (Status s = directory().RemoveBelow(unit_range().min.value - 1); !s.ok()) return s;
+  return batched() ? WriteBatchEndChecksum() : Status();
+}
 
 bool ConsumeQueue::HasOnlyExpiredFiles(LogOffset log_min) const {
   const MutexLock lock(mutex_);
@@ -486,6 +489,31 @@ Result<std::vector<QueueUnit>> ConsumeQueue::ReadMessages(QueueOffset from, size
     ++*number;
   }
   return messages;
+}
+
+Status ConsumeQueue::WriteBatchEndChecksum() const {
+  int64_t number = 0;
+  QueueOffset end;
+  {
+    const MutexLock lock(mutex_);
+    if (min_ != max_ || written_ != max_) return {};
+    number = max_ - 1;
+    end = batch_offsets_->max;
+  }
+  // No truncation can rewrite the unit of a deleted record.
+  const auto last = UnitAt(number);
+  if (!last || !records().IsDeleted(last->unit.log_offset)) return {};
+  const int64_t file_begin = directory().FileBegin(number);
+  const auto file = directory().FileAt(file_begin);
+  if (!file.ok()) return file.status();
+  const auto at = static_cast<uint64_t>((number - file_begin) * kBatchUnitBytes + kBatchChecksumAt);
+  char bytes[sizeof(uint32_t)] = {};
+  if (const auto read = (*file)->ReadAt(at, bytes); !read.ok()) return read.status();
+  const uint32_t checksum = BatchEndChecksum(last->unit.log_offset, end);
+  if (LoadBigEndian<uint32_t>(bytes) == checksum) return {};
+  StoreBigEndian<uint32_t>(bytes, checksum);
+  const std::string_view pieces[] = {{bytes, sizeof(bytes)}};
+  return (*file)->WriteAt(at, pieces);
 }
 
 Status ConsumeQueue::LoadBatchOffsetRange() {

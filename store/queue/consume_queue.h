@@ -163,6 +163,7 @@ class ConsumeQueue final {
   Result<std::vector<QueueUnit>> TryRead(QueueOffset from, size_t count) const;
   Result<std::vector<QueueUnit>> TryReadUnits(QueueOffset from, size_t count) const;  // By unit number.
   Status LoadBatchOffsetRange();
+  Status WriteBatchEndChecksum() const;
   void Add(const BatchUnit& record) ORBITMQ_REQUIRES(mutex_);
   int64_t FirstRecentAt(int64_t log_end) const ORBITMQ_REQUIRES(mutex_);
   bool MarkBoundsDirty() ORBITMQ_REQUIRES(mutex_);

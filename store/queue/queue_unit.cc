@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/bytes.h"
+#include "common/base/crc32.h"
 
 namespace orbitmq::store {
 
@@ -35,12 +36,31 @@ void EncodeBatchUnit(const BatchUnit& batch, std::string& out) {
   out.append(rest, sizeof(rest));
 }
 
+uint32_t BatchEndChecksum(LogOffset record, QueueOffset end) {
+  char raw[2 * sizeof(int64_t)];
+  StoreBigEndian<int64_t>(raw, record.value);
+  StoreBigEndian<int64_t>(raw + sizeof(int64_t), end.value);
+  return Crc32({raw, sizeof(raw)});
+}
+
 BatchUnit DecodeBatchUnit(const char* bytes) {
   const char* const rest = bytes + kUnitBytes;
-  return {.unit = DecodeUnit(bytes),
-          .first = {std::clamp<int64_t>(LoadBigEndian<int64_t>(rest + 8), 0, kQueueOffsetMax)},
-          .count = LoadBigEndian<int16_t>(rest + 16),
-          .store_time = FromEpochMillis(LoadBigEndian<int64_t>(rest))};
+  const auto with_flipped = [&](int64_t first_bits, int64_t count_bits) {
+    return BatchUnit{
+        .unit = DecodeUnit(bytes),
+        .first = {std::clamp<int64_t>(LoadBigEndian<int64_t>(rest + 8) ^ first_bits, 0, kQueueOffsetMax)},
+        .count = static_cast<int16_t>(LoadBigEndian<int16_t>(rest + 16) ^ count_bits),
+        .store_time = FromEpochMillis(LoadBigEndian<int64_t>(rest))};
+  };
+  const BatchUnit stored = with_flipped(0, 0);
+  const auto checksum = LoadBigEndian<uint32_t>(bytes + kBatchChecksumAt);
+  if (checksum == 0 || checksum == BatchEndChecksum(stored.unit.log_offset, stored.end())) return stored;
+  for (int64_t bit = 1; bit != 0; bit <<= 1) {
+    for (const BatchUnit& other : {with_flipped(0, bit), with_flipped(bit, 0)}) {
+      if (other.count > 0 && checksum == BatchEndChecksum(other.unit.log_offset, other.end())) return other;
+    }
+  }
+  return stored;
 }
 
 }  // namespace orbitmq::store

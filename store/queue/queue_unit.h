@@ -43,6 +43,11 @@ struct BatchUnit {
 };
 inline constexpr int64_t kBatchUnitBytes = 46;
 void EncodeBatchUnit(const BatchUnit& batch, std::string& out);
+// Corrects a flipped bit in the offsets if the unit has a checksum.
 BatchUnit DecodeBatchUnit(const char* bytes);
+// Once a batch queue has no records, its last unit is the only trace of its end, and gets this checksum in a
+// field that Apache's broker leaves 0.
+inline constexpr int64_t kBatchChecksumAt = 42;
+uint32_t BatchEndChecksum(LogOffset record, QueueOffset end);
 
 }  // namespace orbitmq::store

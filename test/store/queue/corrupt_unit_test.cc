@@ -59,14 +59,18 @@ class CorruptUnitTest : public StoreHarness, public testing::TestWithParam<Queue
   }
   bool batched() const { return GetParam() == QueueKind::kBatch; }
   QueueKey queue() const { return {GetParam() == QueueKind::kLight ? "%LMQ%q" : "T", 0}; }
+  int UnitBytes() const { return batched() ? kBatchUnitBytes : kUnitBytes; }
+  std::string QueueFile() const {
+    return StrCat("/store/", batched() ? "batch" : "", "consumequeue/", queue().topic, "/0/",
+                  OffsetFileName(0));
+  }
   QueueOffset OffsetOf(int record) const { return {batched() ? 3 * record : record}; }
   LogOffset PositionOf(int record) const { return records_[record].log_offsets[0]; }
 
   // Calls `check` with a closed copy of the store for each corruption that affects one of `units`.
   void ForEachCorruption(std::initializer_list<int> units, const Check& check, bool sectors = true) {
-    const int unit_bytes = batched() ? kBatchUnitBytes : kUnitBytes;
-    const std::string path =
-        StrCat("/store/", batched() ? "batch" : "", "consumequeue/", queue().topic, "/0/", OffsetFileName(0));
+    const int unit_bytes = UnitBytes();
+    const std::string path = QueueFile();
     const auto run = [&](const std::string& what, const Check& corrupt) {
       if (HasFailure()) return;
       SCOPED_TRACE(what);
@@ -198,6 +202,42 @@ TEST_P(CorruptUnitTest, RecoveryWithoutACheckpoint_FindsTheEnd) {
   };
   ForEachCorruption({6}, check);
   ForEachCorruption({11}, check, false);
+}
+
+TEST_P(CorruptUnitTest, RecoveryWithoutACheckpoint_RestoresZeroedLastUnits) {
+  Open();
+  AppendMany(100, {.topic = "other", .keys = "k"});
+  RunFor(std::chrono::seconds(10));
+  Append({.topic = "other", .keys = "k"});
+  ASSERT_TRUE(Close().ok());
+  for (const bool crashed : {false, true}) {
+    for (const int kept : {0, 5, kRecords - 1}) {
+      SCOPED_TRACE(StrCat(kept, crashed ? " after a crash" : ""));
+      StartProcess();
+      RemoveTree("/store/orbitmq");
+      if (crashed) Overwrite("/store/abort", 0, "1");
+      Overwrite(QueueFile(), kept * UnitBytes(), std::string((kRecords - kept) * UnitBytes(), '\0'));
+      Open();
+      ASSERT_EQ(store().Range(queue())->max, OffsetOf(kRecords));
+      ExpectNoneSkipped(*this, 0);
+      ASSERT_TRUE(Close().ok());
+    }
+  }
+}
+
+TEST_P(CorruptUnitTest, ExpiredQueue_KeepsItsEnd) {
+  options.retention_bytes = 1;
+  options.remove_expired_light_queues = false;
+  Open();
+  AppendMany(100, {.topic = "other"});
+  RunFor(std::chrono::minutes(1));
+  ASSERT_EQ(store().Range(queue())->min, OffsetOf(kRecords));
+  ASSERT_TRUE(Close().ok());
+  const auto check = [this](StoreHarness& copy) {
+    if (!Opens(copy)) return;
+    EXPECT_EQ(copy.store().Range(queue())->max, OffsetOf(kRecords));
+  };
+  ForEachCorruption({kRecords - 1}, check, false);
 }
 
 // A producer can put a record into a body, one bit away from the last deleted message of any queue.

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "store/lifecycle/log_tail.h"
+
+#include <algorithm>
+
+#include "common/base/strings.h"
+#include "common/env/exhausted_resource.h"
+#include "store/api/record_integrity.h"
+#include "store/api/store_files.h"
+#include "store/log/log_search.h"
+#include "store/log/tail_backup.h"
+
+namespace orbitmq::store {
+namespace {
+
+// A record can end in zeros.
+constexpr int64_t kBackupMarginBytes = int64_t{64} << 10;
+
+bool HasValidRecordCrc(const LogScanner& scanner) {
+  return scanner.record_crc_checked() ||
+         CheckRecordCrc(scanner.record_bytes(), scanner.record()) == RecordCrcCheck::kMatches;
+}
+
+Status CorruptBeforeEnd(std::string_view what, std::string_view last_resort) {
+  return {StatusCode::kCorrupt,
+          StrCat("the commit log is corrupt before its end: ", what,
+                 ". Nothing was changed in the log. Replace this replica if another is intact; otherwise ",
+                 last_resort)};
+}
+
+}  // namespace
+
+LogTail::LogTail(Dependencies deps, Evidence evidence, LogOffset previous, LogOffset from)
+    : deps_(deps),
+      evidence_(evidence),
+      scanner_(deps.commit_log, from, LogScanner::BodyChecks::kVerify, &deps.crc_ranges) {
+  if (previous >= from || previous < deps.commit_log.min()) return;
+  LogScanner before(deps.commit_log, previous, LogScanner::BodyChecks::kTrust);
+  if (before.Next() == LogScanner::Found::kRecord) follows_record_crc_ = HasValidRecordCrc(before);
+}
+
+Result<bool> LogTail::Next() {
+  const auto found = scanner_.Next();
+  if (found == LogScanner::Found::kFailed) return scanner_.why().Annotate("recovery");
+  end_ = scanner_.position();
+  if (found == LogScanner::Found::kCorrupt) reason_ = scanner_.why().text();
+  if (found == LogScanner::Found::kRecord) {
+    const MessageView& record = scanner_.record();
+    const bool intact = HasValidRecordCrc(scanner_);
+    if (intact || !evidence_.crashed || end_ <= evidence_.flushed || !scanner_.LacksSector()) {
+      if (Status s = intact ? Status() : CheckUncoveredCrc(); !s.ok()) return s;
+      follows_record_crc_ = intact;
+      newest_time_ms_ = std::max(newest_time_ms_, ToEpochMillis(record.store_time));
+      return true;
+    }
+    end_ = record.log_offset;
+    reason_ = "the last record is missing a disk sector of its header, topic or properties";
+  }
+  if (Status s = ExamineEnd(found); !s.ok()) return s;
+  return false;
+}
+
+// A replica has no CRC ranges. With a corrupt header, the record would enter the wrong queue, where no reader
+// misses it. See RecordIntegrity::kSuspect.
+Status LogTail::CheckUncoveredCrc() {
+  const LogOffset at = scanner_.record().log_offset;
+  if (follows_record_crc_ == false || deps_.options.record_crc == RecordCrc::kNone ||
+      IntegrityOf(scanner_.record_bytes(), scanner_.record()) != RecordIntegrity::kSuspect)
+    return {};
+  LogScanner next(deps_.commit_log, end_, LogScanner::BodyChecks::kTrust);
+  const auto found = next.Next();
+  if (found == LogScanner::Found::kFailed) return next.why();
+  const bool corrupt =
+      found == LogScanner::Found::kRecord
+          ? HasValidRecordCrc(next)
+          : follows_record_crc_ == true && evidence_.clears_tail && end_ <= evidence_.flushed;
+  // At the end of a range, another broker took over.
+  if (!corrupt || std::ranges::count(deps_.crc_ranges.ranges(), at, &CrcRanges::Range::end) > 0) return {};
+  return CorruptBeforeEnd(
+      StrCat(deps_.commit_log.Find(at)->path(), ": the record CRC is wrong at log offset ", at.value),
+      "enabledAppendPropCRC=false accepts the message, whose body is intact");
+}
+
+Status LogTail::ExamineEnd(LogScanner::Found found) {
+  data_end_ = end_;
+  const bool expected = reason_.empty() && end_ >= evidence_.flushed;
+  if (expected && !evidence_.crashed && evidence_.clears_tail) return {};
+  const auto data_end = EndOfNonZeroBytes(deps_.commit_log, end_);
+  if (!data_end.ok()) return data_end.status();
+  data_end_ = *data_end;
+  if (expected && data_end_ == end_) return {};
+  if (reason_.empty())
+    reason_ = StrCat(deps_.commit_log.directory(), ": zeros instead of a record at log offset ", end_.value);
+  const auto next = FindRecordAfter(deps_.commit_log, end_, deps_.crc_ranges);
+  if (!next.ok() || !*next) return next.status();
+  records_follow_ = true;
+  const auto torn = IsTorn(found, **next);
+  if (!torn.ok() || *torn) return torn.status();
+  return CorruptBeforeEnd(reason_, "run mqstore repair, which discards only the corrupt messages");
+}
+
+Result<bool> LogTail::IsTorn(LogScanner::Found found, LogOffset next) const {
+  if (end_ < evidence_.flushed) return false;
+  if (evidence_.clears_tail) return found == LogScanner::Found::kCorrupt ? scanner_.MayBeTorn() : true;
+  LogScanner later(deps_.commit_log, next, LogScanner::BodyChecks::kTrust);
+  if (later.Next() != LogScanner::Found::kRecord) return later.why();
+  const int64_t time_ms = ToEpochMillis(later.record().store_time);
+  const bool left_by_truncation = time_ms < newest_time_ms_;
+  return left_by_truncation || newest_time_ms_ >= evidence_.flushed_time_ms ||
+         time_ms > evidence_.flushed_time_ms;
+}
+
+// An empty `boot` file keeps the controllers from electing this replica while another may have more.
+Status LogTail::MarkIncomplete() {
+  const auto file = deps_.files.Open(PathOf(deps_.options.root, StoreFile::kBootId), OpenMode::kReadWrite);
+  if (!file.ok()) return file.status().code() == StatusCode::kNotFound ? Status() : file.status();
+  if (Status s = (*file)->Truncate(0); !s.ok()) return s;
+  return (*file)->Sync();
+}
+
+Status LogTail::Truncate() {
+  if (reason_.empty() && !evidence_.crashed && evidence_.clears_tail) return {};
+  const bool lost = end_ < evidence_.flushed;
+  if (lost) {
+    deps_.log.Error("flushed records at the end of the commit log are corrupt or missing; check the disk",
+                    {{"log_end", end_.value}, {"flushed", evidence_.flushed.value}});
+  }
+  if (Status s = lost || records_follow_ ? MarkIncomplete() : Status(); !s.ok()) return s;
+  if (records_follow_ || (lost && data_end_ > end_)) {
+    const LogOffset to =
+        std::min(deps_.commit_log.Find(data_end_ + -1)->end(), data_end_ + kBackupMarginBytes);
+    const auto backup =
+        BackUpTail(deps_.files, deps_.options.root, deps_.commit_log, end_, to, deps_.clock.WallMillis());
+    // A full disk must not prevent a start.
+    if (!backup.ok() && ExhaustedResourceOf(backup.status()) != ExhaustedResource::kDiskSpace)
+      return backup.status();
+    deps_.log.Warn("the truncated tail may hold acknowledged messages",
+                   {{"backup", backup.ok() ? backup->directory : backup.status().ToString()}});
+  }
+  if (data_end_ > end_) {
+    deps_.log.Warn("truncated trailing bytes after the end of the commit log",
+                   {{"log_end", end_.value}, {"bytes", trailing_bytes()}, {"reason", reason_}});
+  }
+  return deps_.commit_log.TruncateInPlace(end_);
+}
+
+}  // namespace orbitmq::store
