@@ -17,7 +17,7 @@ import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from harness import Sandbox, case, eventually, run_cases, wire
+from harness import Sandbox, case, eventually, free_ports, run_cases, wire
 
 TIMEOUT = 120
 MESSAGES = 400
@@ -174,6 +174,36 @@ def corruption_is_located_and_repaired(fixture):
     assert "1 corrupt" in output and "messages between them are not in the log" in output, output
     backups = list((store / "orbitmq").glob("repair-*/commitlog-*"))
     assert len(backups) == 1 and backups[0].read_bytes() in before[log], backups
+
+
+@case
+def repair_of_a_replica_needs_accept_loss(fixture):
+    def start(name, settings):
+        return fixture.start(fixture.binaries / "mqbroker", f"--data-dir={fixture.workdir / name}",
+                             f"--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608,{settings}")
+
+    (ha_port,) = free_ports(1)
+    master = start("master", f"haListenPort={ha_port}")
+    with wire.Connection(master.await_broker()) as connection:
+        slave = start("slave", f"brokerRole=SLAVE,brokerId=1,haMasterAddress=127.0.0.1:{ha_port}")
+        slave.await_broker()
+        wire.create_topic(connection, "T", 1)
+        for body in (b"first", b"second"):
+            connection.call(*wire.send_request("T", body, {}))
+
+    def replicated():
+        assert "second" in fixture.run("dump", fixture.workdir / "slave", "--no-lock", "--text").stdout
+
+    eventually(replicated)
+    assert (slave.stop(), master.stop()) == (0, 0)
+    for store in (fixture.workdir / "master", fixture.workdir / "slave"):
+        fixture.run("repair", store, "--yes", "--rebuild")
+        log = sorted((store / "commitlog").iterdir())[0]
+        flip(log, log.read_bytes().index(b"first"))
+        before = log.read_bytes()
+        assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
+        assert log.read_bytes() == before
+        assert "done" in fixture.run("repair", store, "--yes", "--accept-loss").stdout
 
 
 @case

@@ -117,12 +117,15 @@ void CheckCheckpoints(StoreDirectory& store, const LogSummary& summary, Findings
                                 "none needed, the next startup scans more of the log"});
     return;
   }
-  if (exact->dispatched <= summary.end) return;
-  findings.Add("checkpoint",
-               {Severity::kCorruption, path, -1,
-                StrCat("covers the log up to offset ", exact->dispatched.value, ", but the log ends at ",
-                       summary.end.value),
-                "messages were lost from the end of the log; restore the log from a backup if you have one"});
+  // Apache's broker leaves the flush mark stale.
+  const bool by_mark = exact->dispatched <= summary.end && apache.ok() && exact->Matches(*apache);
+  const LogOffset covered = by_mark ? summary.flushed : exact->dispatched;
+  if (covered <= summary.end) return;
+  findings.Add(
+      "checkpoint",
+      {Severity::kCorruption, by_mark ? store.Path(store::StoreFile::kFlushMark) : path, -1,
+       StrCat("covers the log up to offset ", covered.value, ", but the log ends at ", summary.end.value),
+       "messages were lost from the end of the log; restore the log from a backup if you have one"});
 }
 
 void CheckConfig(StoreDirectory& store, const LogSummary& summary, Findings& findings) {

@@ -1,20 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqstore/log_walk.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "common/message/message_codec.h"
-#include "store/log/segment_file.h"
+#include "store/log/log_search.h"
 
 namespace orbitmq::tools {
-namespace {
 
 using store::LogScanner;
-
-constexpr size_t kChunkBytes = size_t{1} << 20;
-
-}  // namespace
 
 LogWalk::LogWalk(StoreDirectory& store, LogOffset from) : store_(store), position_(store.log_begin()) {
   if (from > position_) {
@@ -46,7 +39,7 @@ LogWalk::Step LogWalk::Next() {
 
 // `why` is empty if the scanner found zeros, which mark the end of the log unless records follow.
 LogWalk::Step LogWalk::Resync(std::string why) {
-  auto next = FindRecord(position_ + (why.empty() ? 0 : 1));
+  auto next = store::FindRecordAfter(store_.log(), position_, store_.crc_ranges());
   if (!next.ok()) {
     why_ = next.status();
     ended_ = true;
@@ -62,7 +55,7 @@ LogWalk::Step LogWalk::Resync(std::string why) {
     return Step::kCorruption;
   }
   ended_ = true;
-  auto end = EndOfNonZeroBytes(position_);
+  auto end = store::EndOfNonZeroBytes(store_.log(), position_);
   if (!end.ok()) {
     why_ = end.status();
     return Step::kFailed;
@@ -71,63 +64,6 @@ LogWalk::Step LogWalk::Resync(std::string why) {
   if (corruption_.why.empty()) corruption_.why = "found unexpected bytes after the end of the log";
   corruption_.end = *end;
   return Step::kCorruption;
-}
-
-Result<std::optional<LogOffset>> LogWalk::FindRecord(LogOffset from) {
-  for (const auto all = store_.log().segments(); const auto& segment : *all) {
-    if (segment->end() <= from) continue;
-    auto found = FindInSegment(*segment, std::max(from, segment->begin()));
-    if (!found.ok() || *found) return found;
-  }
-  return std::optional<LogOffset>();
-}
-
-Result<std::optional<LogOffset>> LogWalk::FindInSegment(const store::SegmentFile& segment, LogOffset from) {
-  auto file = store_.files().Open(segment.path(), OpenMode::kReadOnly);
-  if (!file.ok()) return file.status();
-  std::string chunk;
-  for (LogOffset at = from; at < segment.end();) {
-    auto bytes = (*file)->SeekData(static_cast<uint64_t>(at - segment.begin()));
-    if (!bytes.ok()) return bytes.status();
-    if (!*bytes) break;
-    // A record may begin with zeros, so the search starts some bytes before the first non-zero byte.
-    const LogOffset seen = segment.begin() + static_cast<int64_t>(**bytes);
-    at = std::max(at, seen + -static_cast<int64_t>(kRecordHeadBytes));
-    chunk.resize(static_cast<size_t>(std::min<int64_t>(segment.end() - at, kChunkBytes + kRecordHeadBytes)));
-    if (Status s = segment.Read(at, chunk); !s.ok()) return s;
-    for (size_t start = FindRecordBegin(chunk, 0); start != std::string::npos;
-         start = FindRecordBegin(chunk, start + 1)) {
-      const LogOffset candidate = at + static_cast<int64_t>(start);
-      const auto head = ReadRecordHead(std::string_view(chunk).substr(start));
-      if (!head || head->log_offset != candidate) continue;
-      LogScanner scanner(store_.log(), candidate, LogScanner::BodyChecks::kVerify, &store_.crc_ranges());
-      if (scanner.Next() == LogScanner::Found::kRecord) return std::optional(candidate);
-    }
-    at += static_cast<int64_t>(std::max<size_t>(1, std::min(chunk.size(), kChunkBytes)));
-  }
-  return std::optional<LogOffset>();
-}
-
-Result<LogOffset> LogWalk::EndOfNonZeroBytes(LogOffset from) {
-  LogOffset end = from;
-  std::string chunk;
-  for (const auto all = store_.log().segments(); const auto& segment : *all) {
-    if (segment->end() <= from) continue;
-    auto file = store_.files().Open(segment->path(), OpenMode::kReadOnly);
-    if (!file.ok()) return file.status();
-    for (LogOffset at = std::max(from, segment->begin()); at < segment->end();) {
-      auto bytes = (*file)->SeekData(static_cast<uint64_t>(at - segment->begin()));
-      if (!bytes.ok()) return bytes.status();
-      if (!*bytes) break;
-      at = std::max(at, segment->begin() + static_cast<int64_t>(**bytes));
-      chunk.resize(static_cast<size_t>(std::min<int64_t>(segment->end() - at, kChunkBytes)));
-      if (Status s = segment->Read(at, chunk); !s.ok()) return s;
-      const size_t last = chunk.find_last_not_of('\0');
-      if (last != std::string::npos) end = at + static_cast<int64_t>(last) + 1;
-      at += static_cast<int64_t>(chunk.size());
-    }
-  }
-  return end;
 }
 
 }  // namespace orbitmq::tools

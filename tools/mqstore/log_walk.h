@@ -40,11 +40,6 @@ class LogWalk final {
 
  private:
   Step Resync(std::string why);
-  // Returns the first complete record at or after `from`; nullopt if there is none.
-  Result<std::optional<LogOffset>> FindRecord(LogOffset from);
-  Result<std::optional<LogOffset>> FindInSegment(const store::SegmentFile& segment, LogOffset from);
-  // Returns the position after the last non-zero byte.
-  Result<LogOffset> EndOfNonZeroBytes(LogOffset from);
 
   StoreDirectory& store_;
   std::optional<store::LogScanner> scanner_;

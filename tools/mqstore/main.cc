@@ -40,6 +40,7 @@ DEFINE_bool(json, false, "print one JSON object per line; for verify, the findin
 DEFINE_bool(dry_run, false, "repair, restore, prune-backups: print the plan without changing anything");
 DEFINE_bool(yes, false, "repair, restore, prune-backups: skip the confirmation prompt");
 DEFINE_bool(rebuild, false, "repair: rebuild queues and index even if no corruption is found");
+DEFINE_bool(accept_loss, false, "repair: discard corrupt messages even if another replica may have them");
 DEFINE_int64(id, 0, "restore, verify-backups: the backup's number; 0 = restore the newest, verify all");
 DEFINE_int64(keep, 0, "prune-backups: how many of the newest backups to keep");
 DEFINE_bool(full, false, "backup: also rewrite the data that BACKUPS already holds, in case it is corrupt");
@@ -192,10 +193,11 @@ int Repair(Env& env, std::unique_ptr<StoreDirectory> store, const StoreLocation&
   }
   std::fprintf(TextOutput(), "repair will:\n");
   for (const std::string& step : *plan) std::fprintf(TextOutput(), "  - %s\n", TerminalSafe(step).c_str());
+  if (Status s = repair.CheckNoReplicaIsBetter(*store); !s.ok() && !FLAGS_accept_loss)
+    return Fail(kExitCorruption, s);
   if (!found->log_corruption.empty()) {
     std::fprintf(TextOutput(),
-                 "warning: the corrupt messages are not fetched from other replicas, and are lost if this "
-                 "broker is or becomes the master. If another replica is intact, replace this one instead\n");
+                 "warning: a repair does not recover the corrupt messages; prefer an intact replica\n");
   }
   if (FLAGS_dry_run) return found->findings.corruption_count() > 0 ? kExitCorruption : 0;
   if (!FLAGS_yes && isatty(STDIN_FILENO) != 1)

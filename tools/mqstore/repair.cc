@@ -137,6 +137,21 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
   return plan;
 }
 
+Status StoreRepair::CheckNoReplicaIsBetter(StoreDirectory& store) const {
+  using enum store::StoreFile;
+  const bool discards =
+      verify_result_.wrong_record_crc ||
+      std::ranges::any_of(verify_result_.log_corruption, &LogWalk::Corruption::records_follow);
+  const auto exists = [&store](store::StoreFile file) { return store.files().Exists(store.Path(file)); };
+  if (!discards || !(exists(kReplicated) || exists(kEpochHistory) || exists(kBootId))) return {};
+  return {
+      StatusCode::kFailedPrecondition,
+      "this store belongs to a replica group, and a repair would lose the corrupt messages although another "
+      "replica may have them. Nothing was changed. Replace this replica instead (see "
+      "docs/operating/replicas.md). If no "
+      "replica is intact, pass --accept-loss"};
+}
+
 Status StoreRepair::BackUpRange(StoreDirectory& store, const LogWalk::Corruption& corruption) {
   FileSystem& files = env_.files();
   for (const auto& [segment, begin] : PiecesOf(store.log(), corruption.begin, corruption.end)) {
@@ -304,6 +319,7 @@ Status StoreRepair::RecoverStore(StoreDirectory& store) {
   options.index_enabled = store.has_index();
   options.retention = std::chrono::hours(24 * 365 * 100);  // No log file may expire during the repair.
   options.disk_ratio_max = options.disk_ratio_force = options.disk_ratio_reject = 1.0;
+  options.record_crc = RecordCrc::kNone;  // Accepts the wrong record CRCs that verify has reported.
   const auto saved_ends = QueueEndsFiles(store);
   if (!saved_ends.ok()) return saved_ends.status();
   for (const std::string& path : *saved_ends) {

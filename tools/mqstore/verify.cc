@@ -7,6 +7,7 @@
 #include "common/base/strings.h"
 #include "store/api/topic_command.h"
 #include "store/archive/catalog_log.h"
+#include "store/log/flush_mark.h"
 #include "store/log/segment_file.h"
 #include "tools/mqstore/index_check.h"
 #include "tools/mqstore/progress.h"
@@ -63,13 +64,14 @@ void ReportCorruption(StoreDirectory& store, const LogWalk::Corruption& corrupti
 // Outside the CRC ranges, which a member of a replica group may not have, a mismatch counts as corruption
 // only after a record with a valid CRC. Returns whether this record has one.
 bool CheckUncoveredCrc(StoreDirectory& store, const store::LogScanner& scanner, bool follows_valid,
-                       Findings& findings) {
+                       VerifyResult& result) {
   if (scanner.record_crc_checked()) return true;
   const RecordCrcCheck crc = CheckRecordCrc(scanner.record_bytes(), scanner.record());
   if (crc != RecordCrcCheck::kDiffers) return crc == RecordCrcCheck::kMatches;
   const LogOffset at = scanner.record().log_offset;
   const auto segment = store.log().Find(at);
-  findings.Add(
+  result.wrong_record_crc |= follows_valid;
+  result.findings.Add(
       "record checksum",
       {follows_valid ? Severity::kCorruption : Severity::kNote, segment->path(), at - segment->begin(),
        StrCat("the record CRC (__CRC32#) at log offset ", at.value,
@@ -105,6 +107,8 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
 
   const auto segments = store.log().segments();
   const int64_t total = segments->empty() ? 0 : segments->back()->end() - result.log_begin;
+  const auto flushed = store::FlushMark::Load(store.files(), store.options().root);
+  if (!flushed.ok()) return flushed.status();
   LogWalk walk(store);
   std::string newest_catalog;
   int64_t newest_store_time_ms = 0;
@@ -114,7 +118,7 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
     for (bool more = true; more;) {
       switch (walk.Next()) {
         case LogWalk::Step::kRecord:
-          valid_crc = CheckUncoveredCrc(store, walk.scanner(), valid_crc, result.findings);
+          valid_crc = CheckUncoveredCrc(store, walk.scanner(), valid_crc, result);
           queues.CheckRecord(walk.record());
           index.CheckRecord(walk.record());
           if (IsCatalogRecord(walk.record())) newest_catalog = walk.record().body;
@@ -143,7 +147,7 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
   result.queue_entries = queues.units_checked();
   result.index_entries = index.entries_checked();
   for (const auto& [key, end] : queues.ends()) result.queues_in_log.push_back(key);
-  const LogSummary summary{result.log_begin, result.log_end, newest_store_time_ms, queues.ends()};
+  const LogSummary summary{result.log_begin, result.log_end, *flushed, newest_store_time_ms, queues.ends()};
   CheckCheckpoints(store, summary, result.findings);
   CheckConfig(store, summary, result.findings);
   return result;

@@ -22,6 +22,7 @@ struct VerifyResult {
   // In log order. A torn tail, if any, is the last element.
   std::vector<LogWalk::Corruption> log_corruption;
   std::vector<store::StoreOptions::RemovedQueueEnd> removed_queue_ends;
+  bool wrong_record_crc = false;  // In a record that is not part of log_corruption.
   bool crashed = false;
   // The newest catalog of tiered storage is unreadable, and no older one reaches the start of the log.
   bool catalog_lost = false;
@@ -37,6 +38,7 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store);
 struct LogSummary {
   LogOffset begin;
   LogOffset end;
+  LogOffset flushed;  // According to the flush mark.
   int64_t newest_store_time_ms = 0;
   const std::map<QueueKey, QueueOffset>& queue_ends;
 };
