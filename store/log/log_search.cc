@@ -53,7 +53,8 @@ Result<std::optional<LogOffset>> FindRecordAfter(const CommitLog& log, LogOffset
                                                  const CrcRanges& ranges) {
   using enum LogScanner::Found;
   for (const auto all = log.segments(); const auto& segment : *all) {
-    for (LogOffset at = std::max(corrupt, segment->begin()); at < segment->end();) {
+    LogOffset boundary = std::max(corrupt, segment->begin());
+    for (LogOffset at = boundary; at < segment->end();) {
       const auto head = FindHead(*segment, at);
       if (!head.ok()) return head.status();
       if (*head >= segment->end()) break;
@@ -64,7 +65,10 @@ Result<std::optional<LogOffset>> FindRecordAfter(const CommitLog& log, LogOffset
       LogScanner lenient(log, *head, LogScanner::BodyChecks::kTrust);
       const auto structure = lenient.Next();
       if (structure == kFailed) return lenient.why();
-      at = structure == kRecord ? lenient.position() : *head + 1;
+      // A head that only the search has found may be forged, and claim the records after it.
+      const bool skips = structure == kRecord && *head == boundary;
+      if (skips) boundary = lenient.position();
+      at = skips ? boundary : *head + 1;
     }
   }
   return std::optional<LogOffset>();

@@ -14,6 +14,7 @@ import pty
 import shutil
 import subprocess
 import sys
+import zlib
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
@@ -182,7 +183,7 @@ def repair_of_a_replica_needs_accept_loss(fixture):
         return fixture.start(fixture.binaries / "mqbroker", f"--data-dir={fixture.workdir / name}",
                              f"--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608,{settings}")
 
-    (ha_port,) = free_ports(1)
+    ha_port = free_ports(1)
     master = start("master", f"haListenPort={ha_port}")
     with wire.Connection(master.await_broker()) as connection:
         slave = start("slave", f"brokerRole=SLAVE,brokerId=1,haMasterAddress=127.0.0.1:{ha_port}")
@@ -204,6 +205,55 @@ def repair_of_a_replica_needs_accept_loss(fixture):
         assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
         assert log.read_bytes() == before
         assert "done" in fixture.run("repair", store, "--yes", "--accept-loss").stdout
+
+
+@case
+def repair_does_not_extract_a_record_from_a_body(fixture):
+    data = fixture.workdir / "data"
+    log = pathlib.Path("commitlog", "0" * 20)
+    broker = fixture.start(fixture.binaries / "mqbroker", f"--data-dir={data}",
+                           "--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608,"
+                           "enabledAppendPropCRC=false")
+    with wire.Connection(broker.await_broker()) as connection:
+        def send(body):
+            return int(connection.call(*wire.send_request("T", body, {})).ext["msgId"][-16:], 16)
+
+        wire.create_topic(connection, "T", 1)
+        first = send(b"first")
+        # A copy of the first record, with the log offset that it will have inside the second.
+        forged = bytearray((data / log).read_bytes()[first:first + 1000])
+        del forged[int.from_bytes(forged[:4], "big"):]
+        outer = first + len(forged)
+        forged[28:36] = (outer + forged.index(b"first") + 1000).to_bytes(8, "big")
+        assert send(b"x" * 1000 + forged + b"x" * 1000) == outer
+        send(b"third")
+    assert broker.stop() == 0
+
+    def bodies_after_repair(name, damage, code):
+        store = fixture.workdir / name
+        subprocess.run(["cp", "-r", "--sparse=always", data, store], check=True)
+        damage(store)
+        fixture.run("repair", store, "--yes", code=code)
+        lines = fixture.run("dump", store, "--text", "--topic=T").stdout.splitlines()
+        return [json.loads(line)["bodyText"] for line in lines]
+
+    def lose_head(store):
+        with open(store / log, "r+b") as file:
+            file.seek(outer)
+            file.write(bytes(512))
+
+    def lose_power(store):
+        lose_head(store)
+        shutil.rmtree(store / "consumequeue")
+        for path in store.glob("**/checkpoint*"):
+            path.unlink()
+        (store / "abort").touch()
+        mark = outer.to_bytes(8, "big")
+        (store / "orbitmq/flushed").write_bytes(mark + zlib.crc32(mark).to_bytes(4, "big"))
+
+    assert bodies_after_repair("body", lambda store: flip(store / log, outer + 500), 1) == ["first", "third"]
+    assert bodies_after_repair("head", lose_head, 1) == ["first", "third"]
+    assert bodies_after_repair("torn", lose_power, 0) == ["first"]
 
 
 @case

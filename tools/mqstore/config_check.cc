@@ -10,6 +10,7 @@
 #include "store/api/store_files.h"
 #include "store/api/unsupported_content.h"
 #include "store/lifecycle/checkpoint.h"
+#include "store/log/flush_mark.h"
 #include "store/queue/light_queues.h"
 #include "tools/mqstore/verify.h"
 
@@ -92,6 +93,18 @@ void CheckTopicsAreListed(const ConfigFile& config, proto::JsonRef topics, const
 
 }  // namespace
 
+Result<LogOffset> FlushedOffsetOf(StoreDirectory& store) {
+  const std::string& root = store.options().root;
+  auto mark = store::FlushMark::Load(store.files(), root);
+  if (!mark.ok() || mark->value == 0) return mark;
+  const auto exact = store::LoadExactCheckpoint(store.files(), NullLogger(), root);
+  if (!exact.ok()) return mark;
+  // Apache's broker leaves the mark stale.
+  const auto apache =
+      store::LoadApacheCheckpoint(store.files(), NullLogger(), FromEpochMillis(kYear2200Ms), root);
+  return apache.ok() && exact->Matches(*apache) ? std::max(*mark, exact->dispatched) : LogOffset{0};
+}
+
 void CheckCheckpoints(StoreDirectory& store, const LogSummary& summary, Findings& findings) {
   const std::string& root = store.options().root;
   auto apache = store::LoadApacheCheckpoint(store.files(), NullLogger(), FromEpochMillis(kYear2200Ms), root);
@@ -117,8 +130,7 @@ void CheckCheckpoints(StoreDirectory& store, const LogSummary& summary, Findings
                                 "none needed, the next startup scans more of the log"});
     return;
   }
-  // Apache's broker leaves the flush mark stale.
-  const bool by_mark = exact->dispatched <= summary.end && apache.ok() && exact->Matches(*apache);
+  const bool by_mark = exact->dispatched <= summary.end;
   const LogOffset covered = by_mark ? summary.flushed : exact->dispatched;
   if (covered <= summary.end) return;
   findings.Add(

@@ -37,9 +37,24 @@ LogWalk::Step LogWalk::Next() {
   return Step::kFailed;
 }
 
+Result<std::optional<LogOffset>> LogWalk::FindResumption(bool at_zeros) const {
+  if (position_ >= safeguards_.unflushed) {
+    const Result<bool> torn = at_zeros ? true : scanner_->MayBeTorn();
+    if (!torn.ok()) return torn.status();
+    if (*torn) return std::optional<LogOffset>();
+  }
+  for (LogOffset from = position_;;) {
+    auto next = store::FindRecordAfter(store_.log(), from, store_.crc_ranges());
+    if (!next.ok() || !*next || !safeguards_.end_of_known_records) return next;
+    const LogOffset end = safeguards_.end_of_known_records(position_, **next);
+    if (end == **next || end > store_.log().Find(**next)->end()) return next;
+    from = end + -1;
+  }
+}
+
 // `why` is empty if the scanner found zeros, which mark the end of the log unless records follow.
 LogWalk::Step LogWalk::Resync(std::string why) {
-  auto next = store::FindRecordAfter(store_.log(), position_, store_.crc_ranges());
+  auto next = FindResumption(why.empty());
   if (!next.ok()) {
     why_ = next.status();
     ended_ = true;

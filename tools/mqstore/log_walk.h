@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -16,6 +17,16 @@ class LogWalk final {
  public:
   // Starts at `from` if a record begins there, otherwise at the beginning of the log.
   explicit LogWalk(StoreDirectory& store, LogOffset from = {});
+
+  // A body can contain a forged record, which a search cannot tell from a real one once the head before it is
+  // gone. These keep the walk from resuming at one.
+  struct Safeguards {
+    // From here on, what looks like a lost write ends the log, as in recovery.
+    LogOffset unflushed{INT64_MAX};
+    // The end of the last record that is known to start in [begin, end); `end` if that is higher.
+    std::function<LogOffset(LogOffset begin, LogOffset end)> end_of_known_records;
+  };
+  void SetSafeguards(Safeguards safeguards) { safeguards_ = std::move(safeguards); }
 
   enum class Step : uint8_t {
     kRecord,
@@ -40,9 +51,11 @@ class LogWalk final {
 
  private:
   Step Resync(std::string why);
+  Result<std::optional<LogOffset>> FindResumption(bool at_zeros) const;
 
   StoreDirectory& store_;
   std::optional<store::LogScanner> scanner_;
+  Safeguards safeguards_;
   Corruption corruption_;
   LogOffset position_;
   bool ended_ = false;

@@ -67,7 +67,7 @@ default file formats). DIR is the broker's storePathRootDir. Only backup works w
   mqstore dump DIR     print records as JSON, one per line, in log order
   mqstore verify DIR   check all records, queues, index, checkpoints and config/*.json (read-only)
   mqstore repair DIR   truncate a torn tail, skip corrupt ranges, rebuild queues and index from the log;
-                       keep every readable record and back up replaced data to DIR/orbitmq/repair-TIME
+                       keep all other records and back up replaced data to DIR/orbitmq/repair-TIME
 
   mqstore backup DIR BACKUPS       add an incremental backup to BACKUPS
   mqstore restore BACKUPS DIR      verify a backup and restore it; move an existing store to DIR/replaced-TIME

@@ -245,6 +245,23 @@ void QueueCheck::ReportStaleEntries(const QueueKey& key, Queue& queue, LogOffset
   }
 }
 
+LogOffset QueueCheck::EndOfRecordsIn(LogOffset begin, LogOffset end) {
+  LogOffset last = end;
+  for (auto& [key, queue] : queues_) {
+    if (queue.files.empty()) continue;
+    for (int64_t at = std::max({queue.searched, queue.next_unit, queue.files.front()});; ++at) {
+      const auto entry = UnitAt(key, queue, at);
+      if (!entry || entry->unit.log_offset >= end) break;
+      if (entry->unit.log_offset < begin) {
+        queue.searched = at + 1;
+      } else if (store::HasPosition(entry->unit)) {
+        last = std::max(last, store::RecordEndOf(entry->unit));
+      }
+    }
+  }
+  return last;
+}
+
 bool QueueCheck::LostNewestRecord(const QueueKey& key) {
   const auto it = queues_.find(key);
   if (it == queues_.end()) return false;

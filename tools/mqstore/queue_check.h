@@ -30,6 +30,8 @@ class QueueCheck final {
   // Finds the queues that have a directory.
   Status Load();
   void CheckRecord(const MessageView& record);
+  // See LogWalk::Safeguards. Call it with ascending ranges, after the records before them.
+  LogOffset EndOfRecordsIn(LogOffset begin, LogOffset end);
   // Compares the ends of queues and log. Call it after all records.
   void Finish(LogOffset log_end);
   // Whether the queue points into the log after its last readable record. Call it after all records.
@@ -66,6 +68,7 @@ class QueueCheck final {
     std::string window;
     int64_t next = -1;  // The offset after the newest record in the log; -1 before the first record.
     int64_t first_unit = INT64_MAX;  // The entry of the oldest record in the log.
+    int64_t searched = 0;            // The entries below this one precede the last range of EndOfRecordsIn.
     Mismatch wrong;
     Mismatch missing;
     int64_t missing_to = 0;

@@ -9,10 +9,10 @@
 
 namespace orbitmq::tools {
 
-// Repairs a store without losing any readable record. Everything that it changes is first copied to
-// <root>/orbitmq/repair-<UTC time>/.
+// Repairs a store without losing any readable record that was flushed. Everything that it changes is first
+// copied to <root>/orbitmq/repair-<UTC time>/.
 //
-//  - A torn record at the end of the log is truncated.
+//  - A torn tail is truncated, as recovery would.
 //  - Corrupt bytes that are followed by records are overwritten with padding records that belong to no queue
 //    (transaction rollbacks), so that every scanner, including Apache's, can skip them.
 //  - Queues and index that differ from the log are moved aside and rebuilt from the log. Queues without

@@ -7,7 +7,6 @@
 #include "common/base/strings.h"
 #include "store/api/topic_command.h"
 #include "store/archive/catalog_log.h"
-#include "store/log/flush_mark.h"
 #include "store/log/segment_file.h"
 #include "tools/mqstore/index_check.h"
 #include "tools/mqstore/progress.h"
@@ -55,7 +54,7 @@ void ReportCorruption(StoreDirectory& store, const LogWalk::Corruption& corrupti
   findings.Add(
       "torn tail",
       {store.crashed() ? Severity::kNote : Severity::kCorruption, file, byte,
-       StrCat(range, "; nothing readable follows"),
+       StrCat(range, "; the log ends there"),
        store.crashed()
            ? "none needed, the next startup truncates it; mqstore repair does the same but keeps a backup"
            : "run mqstore repair to back it up and truncate it"});
@@ -107,9 +106,13 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
 
   const auto segments = store.log().segments();
   const int64_t total = segments->empty() ? 0 : segments->back()->end() - result.log_begin;
-  const auto flushed = store::FlushMark::Load(store.files(), store.options().root);
+  const auto flushed = FlushedOffsetOf(store);
   if (!flushed.ok()) return flushed.status();
   LogWalk walk(store);
+  walk.SetSafeguards({.unflushed = store.crashed() && flushed->value > 0 ? *flushed : LogOffset{INT64_MAX},
+                      .end_of_known_records = [&queues](LogOffset begin, LogOffset end) {
+                        return queues.EndOfRecordsIn(begin, end);
+                      }});
   std::string newest_catalog;
   int64_t newest_store_time_ms = 0;
   bool valid_crc = false;

@@ -34,11 +34,14 @@ struct VerifyResult {
 // be read.
 Result<VerifyResult> VerifyStore(StoreDirectory& store);
 
+// How far the log is known to have been flushed; 0 if the store has no valid flush mark.
+Result<LogOffset> FlushedOffsetOf(StoreDirectory& store);
+
 // The last steps of VerifyStore: the checkpoints, and the files in config/.
 struct LogSummary {
   LogOffset begin;
   LogOffset end;
-  LogOffset flushed;  // According to the flush mark.
+  LogOffset flushed;  // From FlushedOffsetOf.
   int64_t newest_store_time_ms = 0;
   const std::map<QueueKey, QueueOffset>& queue_ends;
 };
