@@ -16,11 +16,6 @@ namespace {
 // A record can end in zeros.
 constexpr int64_t kBackupMarginBytes = int64_t{64} << 10;
 
-bool HasValidRecordCrc(const LogScanner& scanner) {
-  return scanner.record_crc_checked() ||
-         CheckRecordCrc(scanner.record_bytes(), scanner.record()) == RecordCrcCheck::kMatches;
-}
-
 Status CorruptBeforeEnd(std::string_view what, std::string_view last_resort) {
   return {StatusCode::kCorrupt,
           StrCat("the commit log is corrupt before its end: ", what,
@@ -36,7 +31,7 @@ LogTail::LogTail(Dependencies deps, Evidence evidence, LogOffset previous, LogOf
       scanner_(deps.commit_log, from, LogScanner::BodyChecks::kVerify, &deps.crc_ranges) {
   if (previous >= from || previous < deps.commit_log.min()) return;
   LogScanner before(deps.commit_log, previous, LogScanner::BodyChecks::kTrust);
-  if (before.Next() == LogScanner::Found::kRecord) follows_record_crc_ = HasValidRecordCrc(before);
+  if (before.Next() == LogScanner::Found::kRecord) follows_record_crc_ = before.HasValidRecordCrc();
 }
 
 Result<bool> LogTail::Next() {
@@ -46,7 +41,7 @@ Result<bool> LogTail::Next() {
   if (found == LogScanner::Found::kCorrupt) reason_ = scanner_.why().text();
   if (found == LogScanner::Found::kRecord) {
     const MessageView& record = scanner_.record();
-    const bool intact = HasValidRecordCrc(scanner_);
+    const bool intact = scanner_.HasValidRecordCrc();
     if (intact || !evidence_.crashed || end_ <= evidence_.flushed || !scanner_.LacksSector()) {
       if (Status s = intact ? Status() : CheckUncoveredCrc(); !s.ok()) return s;
       follows_record_crc_ = intact;
@@ -72,7 +67,7 @@ Status LogTail::CheckUncoveredCrc() {
   if (found == LogScanner::Found::kFailed) return next.why();
   const bool corrupt =
       found == LogScanner::Found::kRecord
-          ? HasValidRecordCrc(next)
+          ? next.HasValidRecordCrc()
           : follows_record_crc_ == true && evidence_.clears_tail && end_ <= evidence_.flushed;
   // At the end of a range, another broker took over.
   if (!corrupt || std::ranges::count(deps_.crc_ranges.ranges(), at, &CrcRanges::Range::end) > 0) return {};
@@ -92,27 +87,29 @@ Status LogTail::ExamineEnd(LogScanner::Found found) {
   if (reason_.empty())
     reason_ = StrCat(deps_.commit_log.directory(), ": zeros instead of a record at log offset ", end_.value);
   const auto next = FindRecordAfter(deps_.commit_log, end_, deps_.crc_ranges);
-  if (!next.ok() || !*next) return next.status();
+  if (next.ok() && !*next) return {};
+  if (!next.ok() && next.status().code() != StatusCode::kCorrupt) return next.status();
   records_follow_ = true;
-  const auto torn = IsTorn(found, **next);
+  const auto torn = IsTorn(found, next.ok() ? *next : std::nullopt);
   if (!torn.ok() || *torn) return torn.status();
   return CorruptBeforeEnd(reason_, "run mqstore repair, which discards only the corrupt messages");
 }
 
-Result<bool> LogTail::IsTorn(LogScanner::Found found, LogOffset next) const {
+Result<bool> LogTail::IsTorn(LogScanner::Found found, std::optional<LogOffset> next) const {
   if (end_ < evidence_.flushed) return false;
   if (evidence_.clears_tail) return found == LogScanner::Found::kCorrupt ? scanner_.MayBeTorn() : true;
-  LogScanner later(deps_.commit_log, next, LogScanner::BodyChecks::kTrust);
+  if (newest_time_ms_ >= evidence_.flushed_time_ms) return true;
+  if (!next) return false;
+  LogScanner later(deps_.commit_log, *next, LogScanner::BodyChecks::kTrust);
   if (later.Next() != LogScanner::Found::kRecord) return later.why();
   const int64_t time_ms = ToEpochMillis(later.record().store_time);
   const bool left_by_truncation = time_ms < newest_time_ms_;
-  return left_by_truncation || newest_time_ms_ >= evidence_.flushed_time_ms ||
-         time_ms > evidence_.flushed_time_ms;
+  return left_by_truncation || time_ms > evidence_.flushed_time_ms;
 }
 
-// An empty `boot` file keeps the controllers from electing this replica while another may have more.
-Status LogTail::MarkIncomplete() {
-  const auto file = deps_.files.Open(PathOf(deps_.options.root, StoreFile::kBootId), OpenMode::kReadWrite);
+// The broker takes an empty `boot` file for a power loss.
+Status MarkLogIncomplete(FileSystem& files, const std::string& root) {
+  const auto file = files.Open(PathOf(root, StoreFile::kBootId), OpenMode::kReadWrite);
   if (!file.ok()) return file.status().code() == StatusCode::kNotFound ? Status() : file.status();
   if (Status s = (*file)->Truncate(0); !s.ok()) return s;
   return (*file)->Sync();
@@ -125,7 +122,9 @@ Status LogTail::Truncate() {
     deps_.log.Error("flushed records at the end of the commit log are corrupt or missing; check the disk",
                     {{"log_end", end_.value}, {"flushed", evidence_.flushed.value}});
   }
-  if (Status s = lost || records_follow_ ? MarkIncomplete() : Status(); !s.ok()) return s;
+  if (lost || records_follow_) {
+    if (Status s = MarkLogIncomplete(deps_.files, deps_.options.root); !s.ok()) return s;
+  }
   if (records_follow_ || (lost && data_end_ > end_)) {
     const LogOffset to =
         std::min(deps_.commit_log.Find(data_end_ + -1)->end(), data_end_ + kBackupMarginBytes);

@@ -49,9 +49,9 @@ class LogTail final {
  private:
   Status CheckUncoveredCrc();
   Status ExamineEnd(LogScanner::Found found);
-  // Whether a crash can explain the invalid bytes at end_, although there is a valid record at `next`.
-  Result<bool> IsTorn(LogScanner::Found found, LogOffset next) const;
-  Status MarkIncomplete();
+  // Whether a crash can explain the invalid bytes at end_, although a valid record follows at `next`, or may
+  // follow.
+  Result<bool> IsTorn(LogScanner::Found found, std::optional<LogOffset> next) const;
 
   Dependencies deps_;
   const Evidence evidence_;
@@ -63,5 +63,9 @@ class LogTail final {
   std::string reason_;
   bool records_follow_ = false;
 };
+
+// Durably keeps the controllers from electing this replica while another may have a longer log. Call before
+// removing records that may have been acknowledged. Does nothing in a store without controllers.
+Status MarkLogIncomplete(FileSystem& files, const std::string& root);
 
 }  // namespace orbitmq::store

@@ -198,10 +198,8 @@ std::optional<LogOffset> Recovery::FindConflictingRecord(const MessageView& reco
 Status Recovery::LoadEvidence(const Result<ExactCheckpoint>& exact) {
   evidence_.crashed = !out_.report.clean_shutdown;
   evidence_.flushed_time_ms = out_.apache_checkpoint.physic_time_ms;
-  if (exact.ok() && !exact->Matches(out_.apache_checkpoint)) {
-    // The other broker may have truncated the log, and the checkpoint that shows its visit is about to go.
-    return FlushMark().Open(deps_.files, deps_.options.root, {0});
-  }
+  // The other broker may have truncated the log.
+  if (exact.ok() && !exact->Matches(out_.apache_checkpoint)) return {};
   const auto mark = FlushMark::Load(deps_.files, deps_.options.root);
   if (!mark.ok()) return mark.status();
   evidence_.clears_tail = exact.ok() || mark->value > 0;
@@ -313,6 +311,8 @@ Status Recovery::StartFromFiles() {
   }
   if (Status s = CheckAgainstQueues(queues_end); !s.ok()) return s;
   if (Status s = CheckQueuesMatchLog(*synced_below); !s.ok()) return s;
+  // The next startup must come to the same conclusion without the exact checkpoint.
+  if (Status s = FlushMark().Open(deps_.files, deps_.options.root, evidence_.flushed); !s.ok()) return s;
   if (out_.report.clean_shutdown) evidence_.flushed = std::max(evidence_.flushed, queues_end);
   const bool queues_lost = system_queue_lost_ || queues_end.value == 0;
   if (queues_lost && out_.apache_checkpoint.logics_time_ms > 0) {
@@ -487,8 +487,7 @@ Status Recovery::RestoreLostUnits() {
         restored += RestoreUnit(record, name, 0, at) ? 1 : 0;
     }
     if (scanner.why().ok()) continue;
-    if (scanner.why().code() != StatusCode::kCorrupt) return scanner.why().Annotate("recovery");
-    deps_.log.Error("the commit log is corrupt; run mqstore verify", {{"status", scanner.why().ToString()}});
+    deps_.log.Error("cannot read an old segment; run mqstore verify", {{"status", scanner.why().ToString()}});
   }
   if (restored > 0) deps_.log.Warn("restored lost consume queue entries from the log", {{"count", restored}});
   return {};

@@ -14,9 +14,9 @@ constexpr size_t kMarkBytes = kMarkCrcAt + sizeof(uint32_t);
 Result<LogOffset> FlushMark::Load(FileSystem& files, const std::string& root) {
   const auto file = files.Open(PathOf(root, StoreFile::kFlushMark), OpenMode::kReadOnly);
   if (file.status().code() == StatusCode::kNotFound) return LogOffset{0};
-  if (!file.ok()) return file.status();
   char bytes[kMarkBytes] = {};
-  if (const auto read = (*file)->ReadAt(0, bytes); !read.ok()) return read.status();
+  const Status read = file.ok() ? (*file)->ReadAt(0, bytes).status() : file.status();
+  if (!read.ok()) return read.Annotate("read the flush mark (delete it if it stays unreadable)");
   const bool intact = LoadBigEndian<uint32_t>(bytes + kMarkCrcAt) == Crc32({bytes, kMarkCrcAt});
   return LogOffset{intact ? LoadBigEndian<int64_t>(bytes) : 0};
 }

@@ -31,6 +31,10 @@ class LogScanner final {
   std::string_view record_bytes() const { return record_bytes_; }  // The complete record.
   // Whether the record had a matching record CRC, which proves header, topic and properties intact.
   bool record_crc_checked() const { return record_crc_checked_; }
+  // The same, but also checks a record outside the CRC ranges.
+  bool HasValidRecordCrc() const {
+    return record_crc_checked_ || CheckRecordCrc(record_bytes_, record_) == RecordCrcCheck::kMatches;
+  }
   // Whether a disk sector of the record is missing: a power loss may persist a record's first sectors but
   // leave the last ones zero. Intended for records without a checked record CRC. Only their body has a CRC,
   // so this inspects the header, topic and properties.

@@ -4,37 +4,50 @@
 #include <algorithm>
 #include <string>
 
+#include "common/base/strings.h"
 #include "store/log/log_scanner.h"
 
 namespace orbitmq::store {
 namespace {
 
-constexpr int64_t kSearchChunkBytes = int64_t{1} << 20;
+constexpr int64_t kSearchChunkBytes = int64_t{256} << 10;
+// A body can hold thousands of heads, each of which claims megabytes.
+constexpr int64_t kSearchBudgetBytes = int64_t{1} << 30;
 constexpr auto kChunkOverlap = static_cast<int64_t>(kRecordHeadBytes);
 
-// The first record head at or after `from` that states its own position; the segment's end if there is none.
-Result<LogOffset> FindHead(const SegmentFile& segment, LogOffset from) {
+// The first record head at or after `from` that states its own position; kNotFound if there is none.
+Result<RecordHead> FindHead(const SegmentFile& segment, LogOffset from) {
   std::string chunk;
   for (LogOffset at = from; at < segment.end(); at += kSearchChunkBytes) {
     const auto data = segment.SkipHole(at);
-    if (!data.ok() || *data >= segment.end()) return data;
+    if (!data.ok()) return data.status();
+    if (*data >= segment.end()) break;
     at = std::max(at, *data + -kChunkOverlap);  // A record begins with zeros.
     chunk.resize(static_cast<size_t>(std::min(segment.end() - at, kSearchChunkBytes + kChunkOverlap)));
     if (Status s = segment.Read(at, chunk); !s.ok()) return s;
     for (size_t i = FindRecordBegin(chunk, 0); i != std::string::npos; i = FindRecordBegin(chunk, i + 1)) {
       const auto head = ReadRecordHead(std::string_view(chunk).substr(i));
-      if (head && head->log_offset == at + static_cast<int64_t>(i)) return head->log_offset;
+      if (head && head->log_offset == at + static_cast<int64_t>(i) && head->total_bytes > 0 &&
+          head->total_bytes <= kLargestRecordBytes)
+        return *head;
     }
   }
-  return segment.end();
+  return Status(StatusCode::kNotFound, "no record head");
+}
+
+Result<bool> IsRecord(LogScanner scanner) {
+  const auto found = scanner.Next();
+  if (found == LogScanner::Found::kFailed) return scanner.why();
+  return found == LogScanner::Found::kRecord;
 }
 
 }  // namespace
 
-Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from) {
+Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from, LogOffset to) {
   LogOffset end = from;
   std::string chunk;
   for (const auto all = log.segments(); const auto& segment : *all) {
+    if (segment->begin() >= to) break;
     for (LogOffset at = std::max(from, segment->begin()); at < segment->end(); at += kSearchChunkBytes) {
       const auto data = segment->SkipHole(at);
       if (!data.ok()) return data;
@@ -50,25 +63,32 @@ Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from) {
 }
 
 Result<std::optional<LogOffset>> FindRecordAfter(const CommitLog& log, LogOffset corrupt,
-                                                 const CrcRanges& ranges) {
-  using enum LogScanner::Found;
+                                                 const CrcRanges& ranges, const HeadFilter& filter) {
+  int64_t budget = kSearchBudgetBytes;
   for (const auto all = log.segments(); const auto& segment : *all) {
-    LogOffset boundary = std::max(corrupt, segment->begin());
-    for (LogOffset at = boundary; at < segment->end();) {
-      const auto head = FindHead(*segment, at);
+    LogOffset boundary = std::max(corrupt, segment->begin());  // A record is known to start here.
+    for (LogOffset from = boundary; from < segment->end();) {
+      const auto head = FindHead(*segment, from);
+      if (head.status().code() == StatusCode::kNotFound) break;
       if (!head.ok()) return head.status();
-      if (*head >= segment->end()) break;
-      LogScanner strict(log, *head, LogScanner::BodyChecks::kVerify, &ranges);
-      const auto found = strict.Next();
-      if (found == kFailed) return strict.why();
-      if (found == kRecord && *head != corrupt) return std::optional(*head);
-      LogScanner lenient(log, *head, LogScanner::BodyChecks::kTrust);
-      const auto structure = lenient.Next();
-      if (structure == kFailed) return lenient.why();
-      // A head that only the search has found may be forged, and claim the records after it.
-      const bool skips = structure == kRecord && *head == boundary;
-      if (skips) boundary = lenient.position();
-      at = skips ? boundary : *head + 1;
+      const LogOffset at = head->log_offset;
+      if (at != boundary) budget -= head->total_bytes + kSearchChunkBytes;
+      if (budget < 0) {
+        return Status(StatusCode::kCorrupt,
+                      StrCat("too many false record heads follow log offset ", corrupt.value,
+                             "; replace this replica, or restore ", segment->path()));
+      }
+      const Result<LogOffset> accepted = at != boundary && filter ? filter(at) : at;
+      if (!accepted.ok()) return accepted.status();
+      from = std::max(*accepted, at + 1);
+      if (*accepted != at) continue;
+      const auto valid = IsRecord({log, at, LogScanner::BodyChecks::kVerify, &ranges});
+      if (!valid.ok()) return valid.status();
+      if (*valid && at != corrupt) return std::optional(at);
+      if (at != boundary) continue;
+      const auto well_formed = IsRecord({log, at, LogScanner::BodyChecks::kTrust});
+      if (!well_formed.ok()) return well_formed.status();
+      if (*well_formed) from = boundary = at + head->total_bytes;
     }
   }
   return std::optional<LogOffset>();

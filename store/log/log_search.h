@@ -1,22 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <optional>
 
+#include "common/message/limits.h"
 #include "store/log/commit_log.h"
 #include "store/log/crc_ranges.h"
 
 namespace orbitmq::store {
 
-// Searches in a part of the log that is not a sequence of valid records. They skip holes in the files, and
-// fail only if a read does. Threads: any that may block.
+inline constexpr int64_t kLargestRecordBytes = limits::kMessageBodyBytesMax + limits::kRecordOverheadBytesMax;
 
-// The position after the last non-zero byte; `from` if there is none from there on.
-Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from);
+// Searches in a part of the log that is not a sequence of valid records. They skip holes in the files, and
+// fail if a read does. Threads: any that may block.
+
+// The position after the last non-zero byte from `from` on, in the segments that begin below `to`; `from` if
+// there is none.
+Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from, LogOffset to = {INT64_MAX});
+
+// Judges a record head that only a search has found, and that may therefore be part of a body. Returns `head`
+// to accept it, or the later position at which the search continues.
+using HeadFilter = std::function<Result<LogOffset>(LogOffset head)>;
 
 // The first valid record after the invalid bytes at `corrupt`; nullopt if there is none. Does not look inside
-// a corrupt record whose structure is intact, because a body can contain a record.
+// a corrupt record whose structure is intact. kCorrupt if there are too many false heads to check.
 Result<std::optional<LogOffset>> FindRecordAfter(const CommitLog& log, LogOffset corrupt,
-                                                 const CrcRanges& ranges);
+                                                 const CrcRanges& ranges, const HeadFilter& filter = {});
 
 }  // namespace orbitmq::store

@@ -4,15 +4,13 @@
 #include <algorithm>
 #include <string>
 
-#include "common/message/limits.h"
 #include "store/api/inner_batch.h"
+#include "store/log/log_search.h"
 #include "store/queue/light_queues.h"
 #include "store/queue/queue_unit.h"
 
 namespace orbitmq::store {
 namespace {
-
-constexpr int64_t kLargestRecordBytes = limits::kMessageBodyBytesMax + limits::kRecordOverheadBytesMax;
 
 // Unlike CommitLog::Read, this also works during recovery.
 Result<std::string> ReadUpTo(const SegmentFile& segment, LogOffset from, int64_t count) {

@@ -435,7 +435,7 @@ bool StoreReader::CheckAndAdd(Bytes record, const QueueUnit& unit, bool rejected
   const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
   if (!view.ok() || view->total_bytes != unit.record_bytes || view->log_offset != unit.log_offset ||
       !HoldsMessage(*view, *scan.queue, scan.at)) {
-    return StopAt(scan, CorruptionAt(unit.log_offset, "the consume queue does not match the log"));
+    return StopAt(scan, CorruptionAt(unit.log_offset, "the record or its consume queue entry is corrupt"));
   }
   const bool batch = IsInnerBatch(view->sys_flag);
   if (rejected && !batch &&

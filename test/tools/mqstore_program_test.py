@@ -181,7 +181,8 @@ def corruption_is_located_and_repaired(fixture):
 def repair_of_a_replica_needs_accept_loss(fixture):
     def start(name, settings):
         return fixture.start(fixture.binaries / "mqbroker", f"--data-dir={fixture.workdir / name}",
-                             f"--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608,{settings}")
+                             "--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608,"
+                             + settings)
 
     ha_port = free_ports(1)
     master = start("master", f"haListenPort={ha_port}")
@@ -225,15 +226,16 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
         del forged[int.from_bytes(forged[:4], "big"):]
         outer = first + len(forged)
         forged[28:36] = (outer + forged.index(b"first") + 1000).to_bytes(8, "big")
-        assert send(b"x" * 1000 + forged + b"x" * 1000) == outer
+        filler = bytes.fromhex("00001000cbd43194")  # It would hide the rest of the segment.
+        assert send(b"x" * 1000 + forged + filler + b"x" * 1000) == outer
         send(b"third")
     assert broker.stop() == 0
 
-    def bodies_after_repair(name, damage, code):
+    def bodies_after_repair(name, corrupt, code, *flags):
         store = fixture.workdir / name
         subprocess.run(["cp", "-r", "--sparse=always", data, store], check=True)
-        damage(store)
-        fixture.run("repair", store, "--yes", code=code)
+        corrupt(store)
+        fixture.run("repair", store, "--yes", *flags, code=code)
         lines = fixture.run("dump", store, "--text", "--topic=T").stdout.splitlines()
         return [json.loads(line)["bodyText"] for line in lines]
 
@@ -242,18 +244,25 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
             file.seek(outer)
             file.write(bytes(512))
 
-    def lose_power(store):
+    def crash(store):
         lose_head(store)
         shutil.rmtree(store / "consumequeue")
         for path in store.glob("**/checkpoint*"):
             path.unlink()
         (store / "abort").touch()
+        assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
+
+    def lose_power(store):
+        crash(store)
+        (store / "orbitmq/boot").write_text("synced")
         mark = outer.to_bytes(8, "big")
         (store / "orbitmq/flushed").write_bytes(mark + zlib.crc32(mark).to_bytes(4, "big"))
 
     assert bodies_after_repair("body", lambda store: flip(store / log, outer + 500), 1) == ["first", "third"]
     assert bodies_after_repair("head", lose_head, 1) == ["first", "third"]
     assert bodies_after_repair("torn", lose_power, 0) == ["first"]
+    assert (fixture.workdir / "torn/orbitmq/boot").read_text() == "", "the replica claims to be complete"
+    assert bodies_after_repair("crash", crash, 1, "--accept-loss") == ["first", "third"]
 
 
 @case

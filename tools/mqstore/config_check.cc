@@ -99,10 +99,10 @@ Result<LogOffset> FlushedOffsetOf(StoreDirectory& store) {
   if (!mark.ok() || mark->value == 0) return mark;
   const auto exact = store::LoadExactCheckpoint(store.files(), NullLogger(), root);
   if (!exact.ok()) return mark;
-  // Apache's broker leaves the mark stale.
+  // Apache's broker and OrbitMQ 0.1.0 leave the mark stale.
   const auto apache =
       store::LoadApacheCheckpoint(store.files(), NullLogger(), FromEpochMillis(kYear2200Ms), root);
-  return apache.ok() && exact->Matches(*apache) ? std::max(*mark, exact->dispatched) : LogOffset{0};
+  return apache.ok() && exact->Matches(*apache) && *mark >= exact->dispatched ? *mark : LogOffset{0};
 }
 
 void CheckCheckpoints(StoreDirectory& store, const LogSummary& summary, Findings& findings) {
@@ -137,7 +137,8 @@ void CheckCheckpoints(StoreDirectory& store, const LogSummary& summary, Findings
       "checkpoint",
       {Severity::kCorruption, by_mark ? store.Path(store::StoreFile::kFlushMark) : path, -1,
        StrCat("covers the log up to offset ", covered.value, ", but the log ends at ", summary.end.value),
-       "messages were lost from the end of the log; restore the log from a backup if you have one"});
+       "messages were lost from the end of the log; a replica copies them again if the others are running, "
+       "otherwise restore a backup if you have one"});
 }
 
 void CheckConfig(StoreDirectory& store, const LogSummary& summary, Findings& findings) {

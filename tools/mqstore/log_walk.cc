@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqstore/log_walk.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "store/log/log_search.h"
@@ -24,6 +25,7 @@ LogWalk::Step LogWalk::Next() {
   position_ = scanner_->position();
   switch (found) {
     case LogScanner::Found::kRecord:
+      follows_record_crc_ = safeguards_.unflushed.value != INT64_MAX && scanner_->HasValidRecordCrc();
       return Step::kRecord;
     case LogScanner::Found::kCorrupt:
       return Resync(std::string(scanner_->why().text()));
@@ -37,31 +39,53 @@ LogWalk::Step LogWalk::Next() {
   return Step::kFailed;
 }
 
-Result<std::optional<LogOffset>> LogWalk::FindResumption(bool at_zeros) const {
+Result<std::optional<LogOffset>> LogWalk::FindResumption(bool at_zeros) {
   if (position_ >= safeguards_.unflushed) {
     const Result<bool> torn = at_zeros ? true : scanner_->MayBeTorn();
     if (!torn.ok()) return torn.status();
     if (*torn) return std::optional<LogOffset>();
   }
-  for (LogOffset from = position_;;) {
-    auto next = store::FindRecordAfter(store_.log(), from, store_.crc_ranges());
-    if (!next.ok() || !*next || !safeguards_.end_of_known_records) return next;
-    const LogOffset end = safeguards_.end_of_known_records(position_, **next);
-    if (end == **next || end > store_.log().Find(**next)->end()) return next;
-    from = end + -1;
+  return store::FindRecordAfter(store_.log(), position_, store_.crc_ranges(),
+                                [this](LogOffset head) { return FilterHead(head); });
+}
+
+Result<LogOffset> LogWalk::FilterHead(LogOffset head) {
+  if (!safeguards_.end_of_known_records) return head;
+  const auto segment = store_.log().Find(head);
+  const LogOffset known = safeguards_.end_of_known_records(position_, head);
+  if (known >= head && known <= segment->end()) return known;
+  if (safeguards_.unflushed.value == INT64_MAX) return head;
+  // A crash loses the newest queue entries. Real records continue to the flush mark, but forged ones end with
+  // their body.
+  const LogOffset enough = std::min(safeguards_.unflushed, head + store::kLargestRecordBytes);
+  LogScanner chain(store_.log(), head, LogScanner::BodyChecks::kVerify, &store_.crc_ranges());
+  for (LogOffset at = head; at < enough; at = chain.position()) {
+    const auto found = chain.Next();
+    if (found == LogScanner::Found::kFailed) return chain.why();
+    if (chain.position() >= segment->end()) {
+      // Only zeros follow a real filler.
+      const auto data_end = store::EndOfNonZeroBytes(store_.log(), at, segment->end());
+      if (!data_end.ok()) return data_end;
+      if (*data_end - at <= kFillerHeaderBytes) break;
+    } else if (found == LogScanner::Found::kRecord && (!follows_record_crc_ || chain.HasValidRecordCrc())) {
+      continue;
+    }
+    corruption_.has_doubtful_records |= at > head || found == LogScanner::Found::kRecord;
+    return at + 1;
   }
+  return head;
 }
 
 // `why` is empty if the scanner found zeros, which mark the end of the log unless records follow.
 LogWalk::Step LogWalk::Resync(std::string why) {
-  auto next = FindResumption(why.empty());
+  corruption_ = {.begin = position_, .end = position_, .why = std::move(why)};
+  auto next = FindResumption(corruption_.why.empty());
   if (!next.ok()) {
     why_ = next.status();
     ended_ = true;
     return Step::kFailed;
   }
-  corruption_ = {
-      .begin = position_, .end = position_, .why = std::move(why), .records_follow = next->has_value()};
+  corruption_.records_follow = next->has_value();
   if (*next) {
     if (corruption_.why.empty())
       corruption_.why = "found zeros instead of a record, followed by more records";

@@ -23,7 +23,7 @@ class LogWalk final {
   struct Safeguards {
     // From here on, what looks like a lost write ends the log, as in recovery.
     LogOffset unflushed{INT64_MAX};
-    // The end of the last record that is known to start in [begin, end); `end` if that is higher.
+    // The end of the last record that is known to start in [begin, end); `begin` if there is none.
     std::function<LogOffset(LogOffset begin, LogOffset end)> end_of_known_records;
   };
   void SetSafeguards(Safeguards safeguards) { safeguards_ = std::move(safeguards); }
@@ -41,7 +41,8 @@ class LogWalk final {
     // The end of the corrupt range, which is the start of the next record if there is one.
     LogOffset end;
     std::string why;
-    bool records_follow = false;  // False if the corruption is a torn record at the end of the log.
+    bool records_follow = false;        // False if the corruption is a torn record at the end of the log.
+    bool has_doubtful_records = false;  // Valid ones, which may be part of a body.
   };
   const store::LogScanner& scanner() const { return *scanner_; }
   const MessageView& record() const { return scanner_->record(); }
@@ -51,13 +52,15 @@ class LogWalk final {
 
  private:
   Step Resync(std::string why);
-  Result<std::optional<LogOffset>> FindResumption(bool at_zeros) const;
+  Result<std::optional<LogOffset>> FindResumption(bool at_zeros);
+  Result<LogOffset> FilterHead(LogOffset head);
 
   StoreDirectory& store_;
   std::optional<store::LogScanner> scanner_;
   Safeguards safeguards_;
   Corruption corruption_;
   LogOffset position_;
+  bool follows_record_crc_ = false;  // Whether the last record has a valid one, if FilterHead may ask.
   bool ended_ = false;
   Status why_;
 };

@@ -40,7 +40,8 @@ DEFINE_bool(json, false, "print one JSON object per line; for verify, the findin
 DEFINE_bool(dry_run, false, "repair, restore, prune-backups: print the plan without changing anything");
 DEFINE_bool(yes, false, "repair, restore, prune-backups: skip the confirmation prompt");
 DEFINE_bool(rebuild, false, "repair: rebuild queues and index even if no corruption is found");
-DEFINE_bool(accept_loss, false, "repair: discard corrupt messages even if another replica may have them");
+DEFINE_bool(accept_loss, false,
+            "repair: also discard doubtful records, and corrupt ones that a replica may have");
 DEFINE_int64(id, 0, "restore, verify-backups: the backup's number; 0 = restore the newest, verify all");
 DEFINE_int64(keep, 0, "prune-backups: how many of the newest backups to keep");
 DEFINE_bool(full, false, "backup: also rewrite the data that BACKUPS already holds, in case it is corrupt");
@@ -97,6 +98,7 @@ void PrintJsonError(std::string_view text) {
 
 int Fail(int code, const Status& why) {
   PrintJsonError(why.text());
+  std::fflush(stdout);  // Keeps the error last if both streams go to one file.
   std::fprintf(stderr, "mqstore: %s\n", TerminalSafe(why.text()).c_str());
   return code;
 }
@@ -191,10 +193,10 @@ int Repair(Env& env, std::unique_ptr<StoreDirectory> store, const StoreLocation&
     std::fprintf(TextOutput(), "nothing that repair can fix\n");
     return found->findings.corruption_count() > 0 ? kExitCorruption : 0;
   }
+  if (Status s = repair.CheckNoAvoidableLoss(*store); !s.ok() && !FLAGS_accept_loss)
+    return Fail(kExitCorruption, s);
   std::fprintf(TextOutput(), "repair will:\n");
   for (const std::string& step : *plan) std::fprintf(TextOutput(), "  - %s\n", TerminalSafe(step).c_str());
-  if (Status s = repair.CheckNoReplicaIsBetter(*store); !s.ok() && !FLAGS_accept_loss)
-    return Fail(kExitCorruption, s);
   if (!found->log_corruption.empty()) {
     std::fprintf(TextOutput(),
                  "warning: a repair does not recover the corrupt messages; prefer an intact replica\n");
@@ -216,7 +218,12 @@ int Repair(Env& env, std::unique_ptr<StoreDirectory> store, const StoreLocation&
                repair.backup_directory().c_str());
   auto again = StoreDirectory::Open(env.files(), env.log(), location);
   if (!again.ok()) return Fail(kExitCannotRead, again.status());
-  return Verify(**again);
+  const int code = Verify(**again);
+  int64_t discarded = 0;
+  for (const LogWalk::Corruption& range : found->log_corruption) discarded += range.end - range.begin;
+  if (discarded > 0)
+    std::fprintf(TextOutput(), "the messages in %" PRId64 " bytes of the log were discarded\n", discarded);
+  return code;
 }
 
 std::string WithoutTrailingSlashes(std::string_view directory) {

@@ -246,7 +246,7 @@ void QueueCheck::ReportStaleEntries(const QueueKey& key, Queue& queue, LogOffset
 }
 
 LogOffset QueueCheck::EndOfRecordsIn(LogOffset begin, LogOffset end) {
-  LogOffset last = end;
+  LogOffset last = begin;
   for (auto& [key, queue] : queues_) {
     if (queue.files.empty()) continue;
     for (int64_t at = std::max({queue.searched, queue.next_unit, queue.files.front()});; ++at) {

@@ -12,6 +12,7 @@
 #include "store/api/archive.h"
 #include "store/api/message_store.h"
 #include "store/api/store_files.h"
+#include "store/lifecycle/log_tail.h"
 #include "store/log/segment_file.h"
 
 namespace orbitmq::tools {
@@ -137,7 +138,16 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
   return plan;
 }
 
-Status StoreRepair::CheckNoReplicaIsBetter(StoreDirectory& store) const {
+Status StoreRepair::CheckNoAvoidableLoss(StoreDirectory& store) const {
+  for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {
+    if (!corruption.has_doubtful_records) continue;
+    return {StatusCode::kFailedPrecondition,
+            StrCat("log offsets ", corruption.begin.value, "..", corruption.end.value,
+                   " contain records that may be real, or "
+                   "part of a corrupt message's body. Nothing was changed. Replace this replica if another "
+                   "is intact. Otherwise save them with mqstore dump, "
+                   "and pass --accept-loss to discard them")};
+  }
   using enum store::StoreFile;
   const bool discards =
       verify_result_.wrong_record_crc ||
@@ -148,7 +158,7 @@ Status StoreRepair::CheckNoReplicaIsBetter(StoreDirectory& store) const {
       StatusCode::kFailedPrecondition,
       "this store belongs to a replica group, and a repair would lose the corrupt messages although another "
       "replica may have them. Nothing was changed. Replace this replica instead (see "
-      "docs/operating/replicas.md). If no "
+      "docs/operating/mqstore.md). If no "
       "replica is intact, pass --accept-loss"};
 }
 
@@ -226,6 +236,7 @@ Status StoreRepair::PadRange(StoreDirectory& store, const LogWalk::Corruption& c
 Status StoreRepair::TruncateTail(StoreDirectory& store, const LogWalk::Corruption& corruption) {
   store::CommitLog log(env_.files(), env_.log(), store.options());
   if (Status s = log.Load(); !s.ok()) return s;
+  if (Status s = store::MarkLogIncomplete(env_.files(), location_.root); !s.ok()) return s;
   return log.TruncateInPlace(corruption.begin);
 }
 

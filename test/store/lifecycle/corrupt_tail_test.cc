@@ -150,5 +150,42 @@ TEST_F(CorruptTailTest, UnflushedRecordsAfterAHole_AreBackedUpDespiteAnyIoError)
   }
 }
 
+// As in a store of 0.1.0. The first startup drops the checkpoint, because its last record is corrupt.
+TEST_F(CorruptTailTest, CheckpointWithoutAMark_KeepsTheLog) {
+  Fill();
+  RunFor(std::chrono::seconds(6));
+  Append({});
+  Crash(Loss::kProcess);
+  StartProcess();
+  ASSERT_TRUE(files().Remove("/store/orbitmq/flushed").ok());
+  disk().FlipBit(kLog, kRecords * kRecordBytes - kSector, 0);
+  ExpectRefused(*this);
+}
+
+TEST_F(CorruptTailTest, TornBodyFullOfRecordHeads_IsNotSearchedToTheEnd) {
+  constexpr int kHeads = 10'000;
+  constexpr int64_t kBodyPosition = 88;
+  constexpr size_t kLogOffsetPosition = 28;
+  options.segment_bytes = 1 << 20;
+  RecordDraft draft{.bytes = {}, .record_count = 0, .crc = options.record_crc};
+  AddToDraft({}, draft);
+  StoreBigEndian<int32_t>(draft.bytes.data(), 4 << 20);
+  std::string body;
+  for (int i = 0; i < kHeads; ++i) {
+    StoreBigEndian<int64_t>(&draft.bytes[kLogOffsetPosition], kBodyPosition + std::ssize(body));
+    body += draft.bytes.substr(0, kRecordHeadBytes);
+  }
+  Open();
+  RunFor(Millis(100));
+  Append({.body = body});
+  Crash(Loss::kProcess);
+  const auto plan = std::make_shared<FaultyFiles::Plan>();
+  FaultyHarness copy(plan);
+  CopyTo(copy);
+  copy.Overwrite(kLog, 0, std::string(kSector, '\0'));
+  copy.Open();
+  EXPECT_LT(plan->calls, uint64_t{kHeads});
+}
+
 }  // namespace
 }  // namespace orbitmq::store
