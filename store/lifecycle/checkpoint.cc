@@ -192,7 +192,8 @@ Result<ApacheCheckpoint> LoadApacheCheckpoint(FileSystem& files, Logger& log, Wa
     }
     const ApacheCheckpoint read = ApacheCheckpoint::Decode(bytes);
     const int64_t latest = ToEpochMillis(now + kClockSlack);
-    for (const int64_t time : {read.physic_time_ms, read.logics_time_ms, read.index_time_ms}) {
+    const int64_t index_time_ms = read.index_time_ms > latest ? read.SafeIndexTimeMs() : read.index_time_ms;
+    for (const int64_t time : {read.physic_time_ms, read.logics_time_ms, index_time_ms}) {
       if (time < 0 || time > latest) return {StatusCode::kCorrupt, StrCat("invalid timestamp ", time)};
     }
     out = read;

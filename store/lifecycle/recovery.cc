@@ -198,8 +198,10 @@ std::optional<LogOffset> Recovery::FindConflictingRecord(const MessageView& reco
 Status Recovery::LoadEvidence(const Result<ExactCheckpoint>& exact) {
   evidence_.crashed = !out_.report.clean_shutdown;
   evidence_.flushed_time_ms = out_.apache_checkpoint.physic_time_ms;
-  // The other broker may have truncated the log.
-  if (exact.ok() && !exact->Matches(out_.apache_checkpoint)) return {};
+  // Another broker may have truncated the log. An unreadable checkpoint, which is all zeros, does not show
+  // one.
+  const ApacheCheckpoint& apache = out_.apache_checkpoint;
+  if (exact.ok() && !exact->Matches(apache) && apache != ApacheCheckpoint{}) return {};
   const auto mark = FlushMark::Load(deps_.files, deps_.options.root);
   if (!mark.ok()) return mark.status();
   evidence_.clears_tail = exact.ok() || mark->value > 0;
@@ -448,14 +450,14 @@ Status Recovery::WriteOut(size_t queues_max, IndexFile::WriteMode index_mode) {
   return written.ok() ? written : DeferIfDiskFull(written);
 }
 
-// A queue without files stays absent, because Apache's broker leaves no other trace of a deleted topic.
+// A queue without files stays empty, because Apache's broker leaves no other trace of a deleted topic.
 bool Recovery::RestoreUnit(const MessageView& record, std::string_view topic, QueueId id, QueueOffset at) {
   const auto queue = deps_.queues.Find(topic, id);
   if (queue == nullptr || record.log_offset < queue->end_log_offset() || deps_.deleted.Covers(topic, record))
     return false;
-  // Only deleted records can be missing in between. Any other gap suggests that this record's header is
-  // corrupt.
   const QueueOffset end = queue->range().max;
+  if (end.value == 0 && !queue->directory().HasFileFor(0)) return false;
+  // Unless retention explains a gap, this record's header is corrupt.
   if (at < end || (at > end && queue->end_log_offset() > deps_.commit_log.min())) return false;
   const QueueUnit unit{record.log_offset, record.total_bytes, TagsCodeOf(record, deps_.options.delay_levels)};
   const auto kind =

@@ -501,7 +501,7 @@ Status ConsumeQueue::WriteBatchEndChecksum() const {
     end = batch_offsets_->max;
   }
   // No truncation can rewrite the unit of a deleted record.
-  const auto last = UnitAt(number);
+  auto last = UnitAt(number);
   if (!last || !records().IsDeleted(last->unit.log_offset)) return {};
   const int64_t file_begin = directory().FileBegin(number);
   const auto file = directory().FileAt(file_begin);
@@ -509,7 +509,14 @@ Status ConsumeQueue::WriteBatchEndChecksum() const {
   const auto at = static_cast<uint64_t>((number - file_begin) * kBatchUnitBytes + kBatchChecksumAt);
   char bytes[sizeof(uint32_t)] = {};
   if (const auto read = (*file)->ReadAt(at, bytes); !read.ok()) return read.status();
-  const uint32_t checksum = BatchEndChecksum(last->unit.log_offset, end);
+  // Either field may be corrupt already. The previous unit tells which.
+  const auto previous = UnitAt(number - 1);
+  if (last->first == (previous ? previous->end() : QueueOffset{0})) {
+    last->count = static_cast<int32_t>(end - last->first);
+  } else {
+    last->first = end + -last->count;
+  }
+  const uint32_t checksum = BatchEndChecksum(*last);
   if (LoadBigEndian<uint32_t>(bytes) == checksum) return {};
   StoreBigEndian<uint32_t>(bytes, checksum);
   const std::string_view pieces[] = {{bytes, sizeof(bytes)}};

@@ -36,10 +36,10 @@ void EncodeBatchUnit(const BatchUnit& batch, std::string& out) {
   out.append(rest, sizeof(rest));
 }
 
-uint32_t BatchEndChecksum(LogOffset record, QueueOffset end) {
+uint32_t BatchEndChecksum(const BatchUnit& batch) {
   char raw[2 * sizeof(int64_t)];
-  StoreBigEndian<int64_t>(raw, record.value);
-  StoreBigEndian<int64_t>(raw + sizeof(int64_t), end.value);
+  StoreBigEndian<int64_t>(raw, batch.first.value);
+  StoreBigEndian<int64_t>(raw + sizeof(int64_t), batch.end().value);
   return Crc32({raw, sizeof(raw)});
 }
 
@@ -54,10 +54,10 @@ BatchUnit DecodeBatchUnit(const char* bytes) {
   };
   const BatchUnit stored = with_flipped(0, 0);
   const auto checksum = LoadBigEndian<uint32_t>(bytes + kBatchChecksumAt);
-  if (checksum == 0 || checksum == BatchEndChecksum(stored.unit.log_offset, stored.end())) return stored;
+  if (checksum == 0 || checksum == BatchEndChecksum(stored)) return stored;
   for (int64_t bit = 1; bit != 0; bit <<= 1) {
     for (const BatchUnit& other : {with_flipped(0, bit), with_flipped(bit, 0)}) {
-      if (other.count > 0 && checksum == BatchEndChecksum(other.unit.log_offset, other.end())) return other;
+      if (checksum == BatchEndChecksum(other)) return other;
     }
   }
   return stored;

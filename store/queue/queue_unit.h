@@ -48,6 +48,6 @@ BatchUnit DecodeBatchUnit(const char* bytes);
 // Once a batch queue has no records, its last unit is the only trace of its end, and gets this checksum in a
 // field that Apache's broker leaves 0.
 inline constexpr int64_t kBatchChecksumAt = 42;
-uint32_t BatchEndChecksum(LogOffset record, QueueOffset end);
+uint32_t BatchEndChecksum(const BatchUnit& batch);
 
 }  // namespace orbitmq::store

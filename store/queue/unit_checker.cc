@@ -229,8 +229,10 @@ Status UnitChecker::CheckBatchEnd() const {
   const int64_t gap = last->first - (previous ? previous->end() : QueueOffset{0});
   const bool zeroed = last->count <= 0 || (!HasPosition(last->unit) && last->first.value == 0);
   if (!zeroed && (gap == 0 || (gap > 0 && records_.IsDeleted(last->unit.log_offset)))) return {};
-  return {StatusCode::kCorrupt, StrCat("the last entries in ", queue_.directory().Directory(),
-                                       " are corrupt; replace this replica, or run mqstore repair")};
+  return {StatusCode::kCorrupt,
+          StrCat("the last entries in ", queue_.directory().Directory(),
+                 " are corrupt; replace this replica, or run mqstore repair. If all messages of that queue "
+                 "have expired, move the directory away instead, and restart its consumers")};
 }
 
 }  // namespace orbitmq::store

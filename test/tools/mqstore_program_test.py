@@ -212,24 +212,26 @@ def repair_of_a_replica_needs_accept_loss(fixture):
 def repair_does_not_extract_a_record_from_a_body(fixture):
     data = fixture.workdir / "data"
     log = pathlib.Path("commitlog", "0" * 20)
-    broker = fixture.start(fixture.binaries / "mqbroker", f"--data-dir={data}",
-                           "--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608,"
-                           "enabledAppendPropCRC=false")
-    with wire.Connection(broker.await_broker()) as connection:
-        def send(body):
-            return int(connection.call(*wire.send_request("T", body, {})).ext["msgId"][-16:], 16)
 
-        wire.create_topic(connection, "T", 1)
-        first = send(b"first")
-        # A copy of the first record, with the log offset that it will have inside the second.
-        forged = bytearray((data / log).read_bytes()[first:first + 1000])
-        del forged[int.from_bytes(forged[:4], "big"):]
-        outer = first + len(forged)
-        forged[28:36] = (outer + forged.index(b"first") + 1000).to_bytes(8, "big")
-        filler = bytes.fromhex("00001000cbd43194")  # It would hide the rest of the segment.
-        assert send(b"x" * 1000 + forged + filler + b"x" * 1000) == outer
-        send(b"third")
-    assert broker.stop() == 0
+    def send(body, record_crc):
+        broker = fixture.start(fixture.binaries / "mqbroker", f"--data-dir={data}",
+                               "--set=listenPort=0,brokerIP1=127.0.0.1,mappedFileSizeCommitLog=8388608,"
+                               f"enabledAppendPropCRC={record_crc}")
+        with wire.Connection(broker.await_broker()) as connection:
+            wire.create_topic(connection, "T", 1)
+            reply = connection.call(*wire.send_request("T", body, {}))
+        assert broker.stop() == 0
+        return int(reply.ext["msgId"][-16:], 16)
+
+    first = send(b"first", "true")
+    # A copy of the first record, with the log offset that it will have inside the second.
+    forged = bytearray((data / log).read_bytes()[first:first + 1000])
+    del forged[int.from_bytes(forged[:4], "big"):]
+    outer = first + len(forged)
+    forged[28:36] = (outer + forged.index(b"first") + 1000).to_bytes(8, "big")
+    filler = bytes.fromhex("00001000cbd43194")  # It would hide the rest of the segment.
+    assert send(b"x" * 1000 + forged + filler + b"x" * 1000, "false") == outer
+    send(b"third", "false")
 
     def bodies_after_repair(name, corrupt, code, *flags):
         store = fixture.workdir / name

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/api/record_integrity.h"
 #include "store/log/log_search.h"
 
 namespace orbitmq::tools {
@@ -25,7 +26,6 @@ LogWalk::Step LogWalk::Next() {
   position_ = scanner_->position();
   switch (found) {
     case LogScanner::Found::kRecord:
-      follows_record_crc_ = safeguards_.unflushed.value != INT64_MAX && scanner_->HasValidRecordCrc();
       return Step::kRecord;
     case LogScanner::Found::kCorrupt:
       return Resync(std::string(scanner_->why().text()));
@@ -56,7 +56,7 @@ Result<LogOffset> LogWalk::FilterHead(LogOffset head) {
   if (known >= head && known <= segment->end()) return known;
   if (safeguards_.unflushed.value == INT64_MAX) return head;
   // A crash loses the newest queue entries. Real records continue to the flush mark, but forged ones end with
-  // their body.
+  // their body, or take in its record CRC.
   const LogOffset enough = std::min(safeguards_.unflushed, head + store::kLargestRecordBytes);
   LogScanner chain(store_.log(), head, LogScanner::BodyChecks::kVerify, &store_.crc_ranges());
   for (LogOffset at = head; at < enough; at = chain.position()) {
@@ -67,7 +67,8 @@ Result<LogOffset> LogWalk::FilterHead(LogOffset head) {
       const auto data_end = store::EndOfNonZeroBytes(store_.log(), at, segment->end());
       if (!data_end.ok()) return data_end;
       if (*data_end - at <= kFillerHeaderBytes) break;
-    } else if (found == LogScanner::Found::kRecord && (!follows_record_crc_ || chain.HasValidRecordCrc())) {
+    } else if (found == LogScanner::Found::kRecord &&
+               store::IntegrityOf(chain.record_bytes(), chain.record()) != store::RecordIntegrity::kSuspect) {
       continue;
     }
     corruption_.has_doubtful_records |= at > head || found == LogScanner::Found::kRecord;

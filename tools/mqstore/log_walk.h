@@ -60,7 +60,6 @@ class LogWalk final {
   Safeguards safeguards_;
   Corruption corruption_;
   LogOffset position_;
-  bool follows_record_crc_ = false;  // Whether the last record has a valid one, if FilterHead may ask.
   bool ended_ = false;
   Status why_;
 };

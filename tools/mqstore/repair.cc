@@ -143,10 +143,9 @@ Status StoreRepair::CheckNoAvoidableLoss(StoreDirectory& store) const {
     if (!corruption.has_doubtful_records) continue;
     return {StatusCode::kFailedPrecondition,
             StrCat("log offsets ", corruption.begin.value, "..", corruption.end.value,
-                   " contain records that may be real, or "
-                   "part of a corrupt message's body. Nothing was changed. Replace this replica if another "
-                   "is intact. Otherwise save them with mqstore dump, "
-                   "and pass --accept-loss to discard them")};
+                   " contain records that may be real, or part of a corrupt message's body. Nothing was "
+                   "changed. Replace this replica if another is intact. Otherwise save them with mqstore "
+                   "dump, and pass --accept-loss to discard them")};
   }
   using enum store::StoreFile;
   const bool discards =
@@ -158,8 +157,7 @@ Status StoreRepair::CheckNoAvoidableLoss(StoreDirectory& store) const {
       StatusCode::kFailedPrecondition,
       "this store belongs to a replica group, and a repair would lose the corrupt messages although another "
       "replica may have them. Nothing was changed. Replace this replica instead (see "
-      "docs/operating/mqstore.md). If no "
-      "replica is intact, pass --accept-loss"};
+      "docs/operating/mqstore.md). If no replica is intact, pass --accept-loss"};
 }
 
 Status StoreRepair::BackUpRange(StoreDirectory& store, const LogWalk::Corruption& corruption) {

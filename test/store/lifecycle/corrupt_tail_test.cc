@@ -187,5 +187,32 @@ TEST_F(CorruptTailTest, TornBodyFullOfRecordHeads_IsNotSearchedToTheEnd) {
   EXPECT_LT(plan->calls, uint64_t{kHeads});
 }
 
+TEST_F(CorruptTailTest, ClockSetBack_KeepsTheLog) {
+  Fill();
+  for (int checkpoints = 0; checkpoints < 2; ++checkpoints) {
+    Append({.keys = "k"});
+    RunFor(std::chrono::seconds(6));
+  }
+  Crash(Loss::kProcess);
+  SetClockSkew(-std::chrono::minutes(10));
+  Open();
+  EXPECT_EQ(store().recovery().bounds_source, BoundsSource::kCheckpoint);
+  Crash(Loss::kProcess);
+  // Apache's checkpoint now counts as corrupt, so recovery scans the entire log.
+  ExpectEachZeroedSectorRefused([](StoreHarness& copy) { copy.SetClockSkew(-std::chrono::hours(48)); });
+}
+
+// As after Apache's broker has deleted a topic and created it again.
+TEST_F(CorruptTailTest, QueueDirectoryWithoutFiles_StaysEmpty) {
+  Fill();
+  Append({.topic = "other", .keys = "k"});
+  ASSERT_TRUE(Close().ok());
+  StartProcess();
+  RemoveTree("/store/orbitmq");
+  ASSERT_TRUE(files().Remove("/store/consumequeue/T/0/" + OffsetFileName(0)).ok());
+  Open();
+  ExpectQueue("T", 0, {});
+}
+
 }  // namespace
 }  // namespace orbitmq::store

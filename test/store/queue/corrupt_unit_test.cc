@@ -234,7 +234,7 @@ TEST_P(CorruptUnitTest, ExpiredQueue_KeepsItsEnd) {
   ASSERT_EQ(store().Range(queue())->min, OffsetOf(kRecords));
   ASSERT_TRUE(Close().ok());
   const auto check = [this](StoreHarness& copy) {
-    if (!Opens(copy)) return;
+    ASSERT_TRUE(Opens(copy));
     EXPECT_EQ(copy.store().Range(queue())->max, OffsetOf(kRecords));
   };
   ForEachCorruption({kRecords - 1}, check, false);
