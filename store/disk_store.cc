@@ -233,8 +233,7 @@ Status DiskStore::Start() {
   if (!BugInjected(Bug::kForgetQueueOffsets)) write_path_.LoadQueueOffsets();
   for (const auto& queue : queues_.All()) queue->MarkOpened();
   if (Status s = BeginSession(std::move(outcome->crc_ranges)); !s.ok()) return s;
-  FlushMark& mark = write_path_.flusher().mark();
-  if (Status s = mark.Open(env_.files(), options_.root, recovery_.log_end); !s.ok()) return s;
+  if (Status s = write_path_.flusher().mark().Set(recovery_.log_end); !s.ok()) return s;
   reader_.StartFrom(crc_ranges_);
   checkpointer_.StartFrom(outcome->apache_checkpoint, recovery_.scan_begin);
   if (!outcome->disk_full.ok()) {

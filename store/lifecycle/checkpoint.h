@@ -78,6 +78,11 @@ struct ExactCheckpoint {
 
   // Whether no other broker has written `apache` since this checkpoint was written.
   bool Matches(const ApacheCheckpoint& apache) const;
+  // Whether another broker is known to have run since, which makes the flush mark stale. An unreadable
+  // checkpoint, which is all zeros, does not show one.
+  bool IsSupersededBy(const ApacheCheckpoint& apache) const {
+    return !Matches(apache) && apache != ApacheCheckpoint{};
+  }
   // Like adding to `queues`, for a checkpoint that is only written. Makes no allocation per queue.
   void AddEncoded(const QueueBounds& bounds);
   std::string Encode() const;       // A complete file with a single frame.

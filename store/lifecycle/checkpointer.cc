@@ -44,7 +44,7 @@ Status Checkpointer::BeginTruncation(const Dispatcher::LogTruncation& truncation
   saved_dispatched_ = {-1};
   synced_below_ = std::min(synced_below_, truncation.to);
   const LogOffset kept = truncation.discard_all ? LogOffset{0} : truncation.to;
-  if (Status s = deps_.flusher.mark().Reset(kept); !s.ok()) return s;
+  if (Status s = deps_.flusher.mark().Set(kept); !s.ok()) return s;
   if (Status s = DropExactCheckpoint(deps_.files, deps_.options.root); !s.ok()) return s;
   ApacheCheckpoint next = apache_checkpoint_.WithoutQueuesAndIndex();
   next.physic_time_ms = std::min(next.physic_time_ms, ToEpochMillis(truncation.last.store_time));
@@ -190,8 +190,6 @@ void Checkpointer::SyncNextFiles() {
   if (status.ok() && !stale() && QueueFilesSuffice()) synced_below_ = capture_->exact.dispatched;
   if (status.ok()) status = capture_->index_written;
   if (status.ok()) status = deps_.index.Sync();
-  // mqstore takes a mark below the checkpoint for one that an older version has left stale.
-  if (status.ok()) status = deps_.flusher.mark().Sync();
   // After a failed sync, a retry may succeed even though data was lost. This applies to directories too.
   if (status.fatal()) deps_.write_state.Fail(status);
   // A truncation since BeginCheckpoint has removed the file that an incremental checkpoint would extend.

@@ -198,10 +198,7 @@ std::optional<LogOffset> Recovery::FindConflictingRecord(const MessageView& reco
 Status Recovery::LoadEvidence(const Result<ExactCheckpoint>& exact) {
   evidence_.crashed = !out_.report.clean_shutdown;
   evidence_.flushed_time_ms = out_.apache_checkpoint.physic_time_ms;
-  // Another broker may have truncated the log. An unreadable checkpoint, which is all zeros, does not show
-  // one.
-  const ApacheCheckpoint& apache = out_.apache_checkpoint;
-  if (exact.ok() && !exact->Matches(apache) && apache != ApacheCheckpoint{}) return {};
+  if (exact.ok() && exact->IsSupersededBy(out_.apache_checkpoint)) return {};
   const auto mark = FlushMark::Load(deps_.files, deps_.options.root);
   if (!mark.ok()) return mark.status();
   evidence_.clears_tail = exact.ok() || mark->value > 0;
@@ -314,7 +311,7 @@ Status Recovery::StartFromFiles() {
   if (Status s = CheckAgainstQueues(queues_end); !s.ok()) return s;
   if (Status s = CheckQueuesMatchLog(*synced_below); !s.ok()) return s;
   // The next startup must come to the same conclusion without the exact checkpoint.
-  if (Status s = FlushMark().Open(deps_.files, deps_.options.root, evidence_.flushed); !s.ok()) return s;
+  if (Status s = FlushMark(deps_.files, deps_.options.root).Set(evidence_.flushed); !s.ok()) return s;
   if (out_.report.clean_shutdown) evidence_.flushed = std::max(evidence_.flushed, queues_end);
   const bool queues_lost = system_queue_lost_ || queues_end.value == 0;
   if (queues_lost && out_.apache_checkpoint.logics_time_ms > 0) {

@@ -21,31 +21,30 @@ Result<LogOffset> FlushMark::Load(FileSystem& files, const std::string& root) {
   return LogOffset{intact ? LoadBigEndian<int64_t>(bytes) : 0};
 }
 
-Status FlushMark::Open(FileSystem& files, const std::string& root, LogOffset flushed) {
-  const std::string path = PathOf(root, StoreFile::kFlushMark);
-  const bool is_new = !files.Exists(path);
-  const Status created = is_new ? CreateDirectoriesDurably(files, DirectoryOf(path)) : Status();
-  auto file = created.ok() ? files.Open(path, OpenMode::kCreate) : created;
-  if (is_new && file.status().code() == StatusCode::kResourceExhausted) return {};
-  if (!file.ok()) return file.status();
-  file_ = *std::move(file);
-  if (Status s = Reset(flushed); !s.ok()) return s;
-  return is_new ? files.SyncDirectory(DirectoryOf(path)) : Status();
+FlushMark::FlushMark(FileSystem& files, const std::string& root)
+    : files_(files), path_(PathOf(root, StoreFile::kFlushMark)) {}
+
+// Leaves file_ null if there is no space to create it.
+Status FlushMark::Open() {
+  const bool is_new = !files_.Exists(path_);
+  const Status created = is_new ? CreateDirectoriesDurably(files_, DirectoryOf(path_)) : Status();
+  auto file = created.ok() ? files_.Open(path_, OpenMode::kCreate) : created;
+  if (file.ok()) file_ = *std::move(file);
+  const Status opened = file.ok() && is_new ? files_.SyncDirectory(DirectoryOf(path_)) : file.status();
+  return is_new && opened.code() == StatusCode::kResourceExhausted ? Status() : opened;
 }
 
-Status FlushMark::Reset(LogOffset flushed) {
-  Status status = Write(flushed);
-  if (status.code() == StatusCode::kResourceExhausted) status = file_->Truncate(0);
-  return status.ok() ? Sync() : status;
-}
-
-Status FlushMark::Write(LogOffset flushed) {
-  if (file_ == nullptr) return {};
+Status FlushMark::Set(LogOffset flushed) {
+  if (file_ == nullptr) {
+    if (Status s = Open(); !s.ok() || file_ == nullptr) return s;
+  }
   char bytes[kMarkBytes];
   StoreBigEndian<int64_t>(bytes, flushed.value);
   StoreBigEndian<uint32_t>(bytes + kMarkCrcAt, Crc32({bytes, kMarkCrcAt}));
   const std::string_view pieces[] = {{bytes, kMarkBytes}};
-  return file_->WriteAt(0, pieces);
+  Status written = file_->WriteAt(0, pieces);
+  if (written.code() == StatusCode::kResourceExhausted) written = file_->Truncate(0);
+  return written.ok() ? file_->Sync() : written;
 }
 
 }  // namespace orbitmq::store

@@ -15,8 +15,6 @@ constexpr Duration kWritebackAfter = std::chrono::milliseconds(4);
 // Writeback skips the last page, whatever the page size: on some disks an append to a page under writeback
 // blocks.
 constexpr int64_t kPageBytesMax = int64_t{64} << 10;
-// Syncing the mark before each acknowledgement would double the latency of SYNC_FLUSH.
-constexpr Duration kMarkSyncDelay = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -87,7 +85,8 @@ bool Flusher::Flush(LogOffset from, LogOffset to) {
     return true;
   }
   if (deps_.stages != nullptr) deps_.stages->Enter(AppendStage::kSync, deps_.clock.Monotonic());
-  const Status s = deps_.commit_log.SyncRange(from, to);
+  Status s = deps_.commit_log.SyncRange(from, to);
+  if (s.ok()) s = mark_.Set(to);
   if (deps_.stages != nullptr) deps_.stages->Enter(AppendStage::kQueue, deps_.clock.Monotonic());
   if (!s.ok()) {
     deps_.write_state.Fail(s);
@@ -96,22 +95,10 @@ bool Flusher::Flush(LogOffset from, LogOffset to) {
     deps_.waiters.FailAll(deps_.write_state.failure());
     return false;
   }
-  AdvanceMark(to);
   deps_.commit_log.AdvanceFlushed(to);
   written_back_.store(to.value, std::memory_order_relaxed);  // Decreases after a truncation.
   flush_count_.fetch_add(1, std::memory_order_relaxed);
   return true;
-}
-
-void Flusher::AdvanceMark(LogOffset to) {
-  mark_.Advance(to);
-  if (mark_sync_armed_.exchange(true)) return;
-  auto sync = [this] {
-    mark_sync_armed_.store(false);
-    if (deps_.write_state.failed()) return;
-    if (Status s = mark_.Sync(); !s.ok()) deps_.write_state.Fail(s);
-  };
-  deps_.disk_executor.PostAt(deps_.clock.Monotonic() + kMarkSyncDelay, sync).Detach();
 }
 
 }  // namespace orbitmq::store

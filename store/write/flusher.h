@@ -30,7 +30,7 @@ class Flusher final {
     Clock& clock;
     Logger& log;
     Executor& flush_executor;
-    Executor& disk_executor;
+    FileSystem& files;
     CommitLog& commit_log;
     CommitWaiters& waiters;
     WriteState& write_state;
@@ -50,13 +50,12 @@ class Flusher final {
   // Flushes everything that is appended when the flush begins.
   void FlushAll(Task then) { FlushTo({INT64_MAX}, std::move(then)); }
   int64_t flush_count() const { return flush_count_.load(std::memory_order_relaxed); }
-  // The store opens it before Start, and resets it on the disk executor while nothing is left to flush.
+  // The store sets it before Start, and on the disk executor while nothing is left to flush.
   FlushMark& mark() { return mark_; }
 
  private:
   Progress Step();
   bool Flush(LogOffset from, LogOffset to);
-  void AdvanceMark(LogOffset to);
   void ArmTimer();
   // Writeback has been started up to this offset.
   LogOffset writeback_end() const;
@@ -66,8 +65,7 @@ class Flusher final {
   std::atomic<int64_t> flush_count_{0};
   std::atomic<int64_t> written_back_{0};
   std::atomic<bool> writeback_armed_{false};
-  FlushMark mark_;
-  std::atomic<bool> mark_sync_armed_{false};
+  FlushMark mark_{deps_.files, deps_.options.root};
   Timer timer_;
   CoalescedTask step_task_;
 };

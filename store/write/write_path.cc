@@ -18,8 +18,8 @@ WritePath::WritePath(Dependencies deps)
                      [this] { RequestSpareSegment(); }}),
       replica_writer_({*deps_.executors.log, deps_.env.log(), deps_.commit_log, deps_.write_state,
                        deps_.options, [this] { OnAppended(); }, [this] { RequestSpareSegment(); }}),
-      flusher_({deps_.env.clock(), deps_.env.log(), deps_.executors.sync, *deps_.executors.disk,
-                deps_.commit_log, waiters_, deps_.write_state,
+      flusher_({deps_.env.clock(), deps_.env.log(), deps_.executors.sync, deps_.env.files(), deps_.commit_log,
+                waiters_, deps_.write_state,
                 deps_.options.flush_mode == FlushMode::kSync ? &stages_ : nullptr, deps_.options,
                 [this] { deps_.on_flushed(); }}) {}
 

@@ -102,7 +102,8 @@ Result<LogOffset> FlushedOffsetOf(StoreDirectory& store) {
   // Apache's broker and OrbitMQ 0.1.0 leave the mark stale.
   const auto apache =
       store::LoadApacheCheckpoint(store.files(), NullLogger(), FromEpochMillis(kYear2200Ms), root);
-  return apache.ok() && exact->Matches(*apache) && *mark >= exact->dispatched ? *mark : LogOffset{0};
+  const bool stale = (apache.ok() && exact->IsSupersededBy(*apache)) || *mark < exact->dispatched;
+  return stale ? LogOffset{0} : *mark;
 }
 
 void CheckCheckpoints(StoreDirectory& store, const LogSummary& summary, Findings& findings) {

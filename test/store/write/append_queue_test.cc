@@ -88,7 +88,7 @@ class AppendQueueTest : public StoreTest {
 // After a sync, the simulated log executor stays busy for the duration of the sync.
 TEST_F(AppendQueueTest, MaxQueueAgeExceeded_RejectsNewAppendsAndStoresQueuedAppends) {
   OpenSync();
-  disk().SlowSyncs(milliseconds(2200));
+  disk().SlowSyncs(milliseconds(1100));  // The log, then the flush mark.
   EXPECT_TRUE(Await(Send({.body = "a"})).ok());
   const Pending accepted = Send({.body = "b"});
   RunFor(milliseconds(2100));
@@ -130,7 +130,7 @@ TEST_F(AppendQueueTest, ShortStall_RejectsOnlyWhenQueueIsNearlyFull) {
 
 TEST_F(AppendQueueTest, LogStalled_ExpiredAppendsFail) {
   OpenSync();
-  disk().SlowSyncs(seconds(30));
+  disk().SlowSyncs(seconds(15));
   EXPECT_TRUE(Await(Send({.body = "a"})).ok());
   const Pending waiting = Send({.body = "b"});
   RunFor(options.append_queue_age_max * (AppendQueue::kExpiryAgeFactor + 1));
