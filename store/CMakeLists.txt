@@ -35,6 +35,7 @@ orbitmq_module(NAME store
     log/flush_mark.cc
     log/log_scanner.cc
     log/log_search.cc
+    log/padding.cc
     log/segment_file.cc
     log/tail_backup.cc
     queue/clock_setbacks.cc

@@ -248,10 +248,24 @@ std::optional<RecordHead> ReadRecordHead(std::string_view bytes) {
                     .store_time = FromEpochMillis(LoadBigEndian<int64_t>(record + StoreTimeAt(sys_flag)))};
 }
 
+// Every append is searched. Unlike string_view::find, this is not slowed down by frequent partial matches.
 size_t FindRecordBegin(std::string_view bytes, size_t from) {
-  static constexpr std::string_view kMagicPrefix("\xDA\xA3\x20", 3);
-  const size_t magic = bytes.find(kMagicPrefix, from + kMagicAt);
-  return magic == std::string_view::npos ? magic : magic - kMagicAt;
+  constexpr size_t kPrefixBytes = 3;  // Common to both magic numbers.
+  constexpr size_t kBlockBytes = 64;
+  const auto is_magic = [](const char* at) {
+    return static_cast<uint8_t>((at[0] == '\xDA') & (at[1] == '\xA3') & (at[2] == '\x20'));
+  };
+  size_t at = from + kMagicAt;
+  for (; at + kBlockBytes + kPrefixBytes <= bytes.size(); at += kBlockBytes) {
+    const char* const block = bytes.data() + at;
+    uint8_t found = 0;  // Without branches, the compiler vectorizes the loop.
+    for (size_t i = 0; i < kBlockBytes; ++i) found |= is_magic(block + i);
+    if (found != 0) break;
+  }
+  for (; at + kPrefixBytes <= bytes.size(); ++at) {
+    if (bytes[at] == '\xDA' && is_magic(bytes.data() + at) != 0) return at - kMagicAt;
+  }
+  return std::string_view::npos;
 }
 
 std::string FillerHeader(int64_t total_bytes) {

@@ -109,8 +109,10 @@ Result<bool> LogTail::IsTorn(LogScanner::Found found, std::optional<LogOffset> n
 
 // The broker takes an empty `boot` file for a power loss.
 Status MarkLogIncomplete(FileSystem& files, const std::string& root) {
-  const auto file = files.Open(PathOf(root, StoreFile::kBootId), OpenMode::kReadWrite);
-  if (!file.ok()) return file.status().code() == StatusCode::kNotFound ? Status() : file.status();
+  const std::string path = PathOf(root, StoreFile::kBootId);
+  const auto file = files.Open(path, OpenMode::kCreate);
+  // A store of Apache's broker lacks the directory, and a full disk must not prevent a start.
+  if (!file.ok()) return files.Exists(path) ? file.status() : Status();
   if (Status s = (*file)->Truncate(0); !s.ok()) return s;
   return (*file)->Sync();
 }

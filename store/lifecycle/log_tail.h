@@ -64,8 +64,8 @@ class LogTail final {
   bool records_follow_ = false;
 };
 
-// Durably keeps the controllers from electing this replica while another may have a longer log. Call before
-// removing records that may have been acknowledged. Does nothing in a store without controllers.
+// Durably keeps the controllers from electing this replica while another may have a longer log, and makes the
+// broker fence the consumer offsets. Call before removing records that may have been acknowledged.
 Status MarkLogIncomplete(FileSystem& files, const std::string& root);
 
 }  // namespace orbitmq::store

@@ -43,6 +43,7 @@ void LogWriter::ResetBatch() {
   write_batch_.pieces.clear();
   write_batch_.staged.clear();
   write_batch_.reencoded.clear();
+  write_batch_.padding.clear();
   write_batch_.removal.reset();
 }
 
@@ -71,13 +72,13 @@ LogWriter::WriteResult LogWriter::WriteSome(std::span<AppendRequest> batch, Mono
       written.rolled = true;
       active = deps_.commit_log.active();
     }
-    const auto bytes = static_cast<int64_t>(request.draft.bytes.size());
     const int64_t left = active->end() - write_batch_.end;
-    const int64_t available = left - kFillerHeaderBytes;
-    if (request.draft.offsets_in_properties) {
-      if (StageWithOffsets(write_batch_, request, available)) continue;
-    } else if (bytes <= available) {
-      Stage(write_batch_, request, request.draft, request.draft.record_count);
+    if (TryStage(write_batch_, request, left - kFillerHeaderBytes)) continue;
+    if (write_batch_.end == active->begin()) {
+      request.done(
+          Status(StatusCode::kInvalidArgument,
+                 "the message contains log records and is too large to store them safely; compress it")
+              .WithPersisted(Persisted::kNo));
       continue;
     }
     AddFiller(write_batch_, left);
@@ -105,20 +106,37 @@ void LogWriter::AddFiller(WriteBatch& write_batch, int64_t left) {
   write_batch.end += left;
 }
 
+void LogWriter::AddPadding(WriteBatch& write_batch, int64_t bytes) {
+  if (bytes == 0) return;
+  write_batch.pieces.push_back(write_batch.padding.emplace_back(
+      EncodePadding(write_batch.end, bytes, write_batch.store_time, deps_.options.record_crc)));
+  write_batch.end += bytes;
+}
+
 // Stages or rejects the request. Returns false, and changes nothing, if it needs more than `available` bytes.
-bool LogWriter::StageWithOffsets(WriteBatch& write_batch, AppendRequest& request, int64_t available) {
-  auto reencoded = AddOffsetProperties(request, offsets_, deps_.options);
-  if (!reencoded.ok()) {
-    request.done(reencoded.status());
-    return true;
+bool LogWriter::TryStage(WriteBatch& write_batch, AppendRequest& request, int64_t available) {
+  DraftWithOffsets* reencoded = nullptr;
+  if (request.draft.offsets_in_properties) {
+    auto with_offsets = AddOffsetProperties(request, offsets_, deps_.options);
+    if (!with_offsets.ok()) {
+      request.done(with_offsets.status());
+      return true;
+    }
+    reencoded = &write_batch.reencoded.emplace_back(*std::move(with_offsets));
   }
-  if (std::ssize(reencoded->draft.bytes) > available) {
-    reencoded->RollBack(offsets_);
+  RecordDraft& draft = reencoded != nullptr ? reencoded->draft : request.draft;
+  const Padding padding = PaddingAgainstForgery(draft, write_batch.end);
+  if (padding.before + std::ssize(draft.bytes) + padding.after > available) {
+    if (reencoded != nullptr) {
+      reencoded->RollBack(offsets_);
+      write_batch.reencoded.pop_back();
+    }
     return false;
   }
-  DraftWithOffsets& kept = write_batch.reencoded.emplace_back(*std::move(reencoded));
-  Stage(write_batch, request, kept.draft, kept.message_count);
-  kept.end = write_batch.end;
+  AddPadding(write_batch, padding.before);
+  Stage(write_batch, request, draft, reencoded != nullptr ? reencoded->message_count : draft.record_count);
+  if (reencoded != nullptr) reencoded->end = write_batch.end;
+  AddPadding(write_batch, padding.after);
   return true;
 }
 

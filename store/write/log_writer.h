@@ -13,6 +13,7 @@
 #include "store/api/message_store.h"
 #include "store/api/topic_command.h"
 #include "store/log/commit_log.h"
+#include "store/log/padding.h"
 #include "store/queue/queue_offsets.h"
 #include "store/write/commit_waiters.h"
 #include "store/write/offset_properties.h"
@@ -30,6 +31,7 @@ namespace orbitmq::store {
 //   2. A record never spans segments, and always leaves space for a filler header after it.
 //   3. When a write fails, its queue offsets are rolled back, so that queues have no gaps.
 //   4. Every request is completed, or handed to CommitWaiters or ReplicaAcks, exactly once.
+//   5. No bytes inside a record look like a record at their own log offset.
 class LogWriter final {
  public:
   struct Dependencies {
@@ -75,6 +77,7 @@ class LogWriter final {
     std::vector<std::string_view> pieces;
     std::vector<StagedAppend> staged;
     std::list<DraftWithOffsets> reencoded;  // `pieces` points into these.
+    std::list<std::string> padding;         // And into these.
     // Set if the last record removes queues. The batch ends there, because later queue offsets restart at 0.
     std::optional<TopicCommand> removal;
   };
@@ -82,7 +85,8 @@ class LogWriter final {
   bool RejectIfNotWritable(AppendRequest& request);
   void ResetBatch();
   void AddFiller(WriteBatch& write_batch, int64_t left);
-  bool StageWithOffsets(WriteBatch& write_batch, AppendRequest& request, int64_t available);
+  void AddPadding(WriteBatch& write_batch, int64_t bytes);
+  bool TryStage(WriteBatch& write_batch, AppendRequest& request, int64_t available);
   void Stage(WriteBatch& write_batch, AppendRequest& request, RecordDraft& draft, int64_t message_count);
   static Status ZeroRange(SegmentFile& active, LogOffset begin, LogOffset end);
   void Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime before);

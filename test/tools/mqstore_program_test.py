@@ -230,7 +230,11 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
     outer = first + len(forged)
     forged[28:36] = (outer + forged.index(b"first") + 1000).to_bytes(8, "big")
     filler = bytes.fromhex("00001000cbd43194")  # It would hide the rest of the segment.
-    assert send(b"x" * 1000 + forged + filler + b"x" * 1000, "false") == outer
+    body = b"x" * 1000 + forged + filler + b"x" * 1000
+    assert send(b"x" * len(body), "false") == outer
+    with open(data / log, "r+b") as file:  # Our broker would move this body, but Apache's does not.
+        os.pwrite(file.fileno(), (zlib.crc32(body) & 0x7FFFFFFF).to_bytes(4, "big"), outer + 8)
+        os.pwrite(file.fileno(), body, outer + forged.index(b"first"))
     send(b"third", "false")
 
     def bodies_after_repair(name, corrupt, code, *flags):
@@ -253,6 +257,7 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
             path.unlink()
         (store / "abort").touch()
         assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
+        assert "No queue entry confirms" in fixture.run("repair", store, "--dry-run", code=1).stdout
 
     def lose_power(store):
         crash(store)

@@ -53,7 +53,8 @@ Result<LogOffset> LogWalk::FilterHead(LogOffset head) {
   if (!safeguards_.end_of_known_records) return head;
   const auto segment = store_.log().Find(head);
   const LogOffset known = safeguards_.end_of_known_records(position_, head);
-  if (known >= head && known <= segment->end()) return known;
+  corruption_.end_is_unconfirmed = known < head || known > segment->end();
+  if (!corruption_.end_is_unconfirmed) return known;
   if (safeguards_.unflushed.value == INT64_MAX) return head;
   // A crash loses the newest queue entries. Real records continue to the flush mark, but forged ones end with
   // their body, or take in its record CRC.

@@ -43,6 +43,7 @@ class LogWalk final {
     std::string why;
     bool records_follow = false;        // False if the corruption is a torn record at the end of the log.
     bool has_doubtful_records = false;  // Valid ones, which may be part of a body.
+    bool end_is_unconfirmed = false;    // Only a search has found the next record.
   };
   const store::LogScanner& scanner() const { return *scanner_; }
   const MessageView& record() const { return scanner_->record(); }

@@ -8,11 +8,11 @@
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
 #include "common/message/names.h"
-#include "common/message/sys_flag.h"
 #include "store/api/archive.h"
 #include "store/api/message_store.h"
 #include "store/api/store_files.h"
 #include "store/lifecycle/log_tail.h"
+#include "store/log/padding.h"
 #include "store/log/segment_file.h"
 
 namespace orbitmq::tools {
@@ -20,7 +20,6 @@ namespace {
 
 constexpr int64_t kPaddingBytesMax = int64_t{1} << 20;
 constexpr int64_t kCopyBytes = int64_t{1} << 20;
-constexpr std::string_view kPaddingTopic = "-";
 constexpr Duration kCloseTimeout = std::chrono::minutes(10);
 
 std::string BackupTimeText(WallTime now) {
@@ -99,6 +98,7 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
                store.Path(store::StoreFile::kConsumeQueues), "/", names::kMetadataTopic, "/",
                store::kArchiveCatalogQueue, " out of the data directory and run mqstore repair --rebuild"));
   }
+  const int64_t padding_bytes_min = store::PaddingBytesMin(RecordCrc::kNone);
   std::vector<std::string> plan;
   for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {
     const std::string range = StrCat("log offsets ", corruption.begin.value, "..", corruption.end.value, " (",
@@ -109,14 +109,20 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
     }
     for (const auto& [segment, begin] : PiecesOf(store.log(), corruption.begin, corruption.end)) {
       const LogOffset end = std::min(corruption.end, segment->end());
-      if (end < segment->end() && end - begin < kPaddingBytesMin) {
+      if (end < segment->end() && end - begin < padding_bytes_min) {
         return Status(StatusCode::kNotSupported,
                       StrCat(segment->path(), " byte ", begin - segment->begin(), ": ", end - begin,
                              " corrupt bytes cannot be overwritten, because the minimum record size is ",
-                             kPaddingBytesMin, "; restore the file from a backup. Nothing was changed"));
+                             padding_bytes_min, "; restore the file from a backup. Nothing was changed"));
       }
     }
     plan.push_back(StrCat("skip the corrupt range: ", range, "; later records are kept"));
+    if (corruption.end_is_unconfirmed) {
+      StrAppend(plan.back(),
+                ". No queue entry confirms where it ends: if Apache's broker or OrbitMQ 0.1.0 wrote it, a "
+                "producer may have forged the next records; check them with mqstore dump --from-offset ",
+                corruption.end.value);
+    }
   }
   rebuild_ = rebuild == Rebuild::kAlways || !verify_result_.log_corruption.empty();
   if (const auto interrupted = QueueEndsFiles(store); interrupted.ok() && !interrupted->empty())
@@ -152,7 +158,7 @@ Status StoreRepair::CheckNoAvoidableLoss(StoreDirectory& store) const {
       verify_result_.wrong_record_crc ||
       std::ranges::any_of(verify_result_.log_corruption, &LogWalk::Corruption::records_follow);
   const auto exists = [&store](store::StoreFile file) { return store.files().Exists(store.Path(file)); };
-  if (!discards || !(exists(kReplicated) || exists(kEpochHistory) || exists(kBootId))) return {};
+  if (!discards || !(exists(kReplicated) || exists(kEpochHistory))) return {};
   return {
       StatusCode::kFailedPrecondition,
       "this store belongs to a replica group, and a repair would lose the corrupt messages although another "
@@ -193,29 +199,13 @@ Status StoreRepair::PadPiece(const store::SegmentFile& segment, LogOffset begin,
   if (end == segment.end() && end - begin >= kFillerHeaderBytes) {
     return WriteAt(segment, begin, FillerHeader(end - begin));
   }
-  const auto empty = static_cast<int64_t>(RecordBytes(RecordMagic::kV1, 0, 0, kPaddingTopic.size(), 0));
-  RecordDraft draft{.bytes = {}, .record_count = 0, .crc = RecordCrc::kNone};
-  LogOffset at = begin;
-  for (int64_t left = end - begin; left > 0;) {
-    int64_t size = std::min(left, kPaddingBytesMax);
-    if (left > size && left - size < kPaddingBytesMin) size -= kPaddingBytesMin;
-    const std::string body(static_cast<size_t>(size - empty), '\0');
-    const size_t draft_begin = draft.bytes.size();
-    const auto host = ParseHostAddress("127.0.0.1", 1);
-    if (!host.ok()) return host.status();
-    RecordFields fields;
-    fields.topic = kPaddingTopic;
-    fields.sys_flag = static_cast<int32_t>(TransactionType::kRollback);
-    fields.born_time = store_time;
-    fields.born_host = fields.store_host = *host;
-    fields.body = body;
-    if (Status s = AppendRecord(fields, draft); !s.ok()) return s;
-    PatchRecord(draft.bytes.data() + draft_begin,
-                {.queue_offset = {0}, .log_offset = at, .store_time = store_time}, RecordCrc::kNone);
-    at += size;
-    left -= size;
+  const int64_t bytes_min = store::PaddingBytesMin(RecordCrc::kNone);
+  std::string padding;
+  for (LogOffset at = begin; at < end; at = begin + std::ssize(padding)) {
+    const int64_t bytes = end - at < kPaddingBytesMax + bytes_min ? end - at : kPaddingBytesMax;
+    padding += store::EncodePadding(at, bytes, store_time, RecordCrc::kNone);
   }
-  return WriteAt(segment, begin, draft.bytes);
+  return WriteAt(segment, begin, padding);
 }
 
 Status StoreRepair::PadRange(StoreDirectory& store, const LogWalk::Corruption& corruption) {
@@ -234,7 +224,6 @@ Status StoreRepair::PadRange(StoreDirectory& store, const LogWalk::Corruption& c
 Status StoreRepair::TruncateTail(StoreDirectory& store, const LogWalk::Corruption& corruption) {
   store::CommitLog log(env_.files(), env_.log(), store.options());
   if (Status s = log.Load(); !s.ok()) return s;
-  if (Status s = store::MarkLogIncomplete(env_.files(), location_.root); !s.ok()) return s;
   return log.TruncateInPlace(corruption.begin);
 }
 
@@ -311,6 +300,9 @@ Status StoreRepair::Run(StoreDirectory& store) {
   }
   for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {
     if (Status s = BackUpRange(store, corruption); !s.ok()) return s.Annotate("back up the corrupt bytes");
+  }
+  if (!verify_result_.log_corruption.empty()) {
+    if (Status s = store::MarkLogIncomplete(files, location_.root); !s.ok()) return s;
   }
   for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {
     Status s = corruption.records_follow ? PadRange(store, corruption) : TruncateTail(store, corruption);

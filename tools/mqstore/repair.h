@@ -54,7 +54,4 @@ class StoreRepair final {
   std::string backup_directory_;
 };
 
-// The smallest range that a record can cover.
-inline constexpr int64_t kPaddingBytesMin = 92;
-
 }  // namespace orbitmq::tools

@@ -17,6 +17,7 @@
 #include "remoting/stubs/stub_call.h"
 #include "test/broker/access/access_fixture.h"
 #include "test/broker/transaction/half_message.h"
+#include "test/store/replace_body.h"
 
 namespace orbitmq::broker::access {
 namespace {
@@ -297,17 +298,13 @@ TEST_F(AccessControlTest, ForgedRecord_ThatExtendsIntoALaterMessage_IsNotDecoded
   fields.properties = properties;
   RecordDraft draft{.bytes = {}, .record_count = 0, .crc = RecordCrc::kNone};
   ASSERT_TRUE(AppendRecord(fields, draft).ok());
-  const auto send = [&] {
-    const std::string head = draft.bytes.substr(0, draft.bytes.size() - properties.size());
-    const proto::Command reply = alice_->Call(SendRequest({.topic = "A", .body = head}));
-    return OffsetOf(proto::DecodeHeader<proto::SendMessageResponseHeader>(reply).value().msg_id);
-  };
-  const int64_t first = send();
-  const int64_t second = send();
+  const std::string_view head(draft.bytes.data(), draft.bytes.size() - properties.size());
+  const proto::Command reply = alice_->Call(SendRequest({.topic = "A", .body = std::string(head)}));
+  const LogOffset carrier{OffsetOf(proto::DecodeHeader<proto::SendMessageResponseHeader>(reply)->msg_id)};
   constexpr int64_t kBodyAt = 88;
-  const LogOffset at{second + (second - first) + kBodyAt};
+  const LogOffset at = carrier + kBodyAt;
   PatchRecord(draft.bytes.data(), {QueueOffset{0}, at, broker_env_->clock().Wall()}, draft.crc);
-  ASSERT_EQ(send() + kBodyAt, at.value);
+  store::ReplaceBody(broker_env_->files(), Options().store_path_root_dir, carrier, head);
   ASSERT_EQ(Send({.topic = "B", .body = std::string(2000, 's')}).code, 0);
   Run(seconds(1));
   alice_->Call(RequestCode::kViewMessageById, proto::ViewMessageRequestHeader{"", at.value});

@@ -14,6 +14,7 @@
 #include "test/broker/access/access_fixture.h"
 #include "test/broker/request_samples.h"
 #include "test/broker/transaction/half_message.h"
+#include "test/store/replace_body.h"
 
 namespace orbitmq::broker::access {
 namespace {
@@ -84,7 +85,7 @@ class BrokerWithSecrets final : public AccessFixture {
     const std::string filler(std::size(kTargets) * kHeadBytes, 'x');
     const int64_t first = send(filler);
     const int64_t record_bytes = send(filler) - first;
-    const int64_t carrier = first + 2 * record_bytes;
+    const int64_t carrier = first + record_bytes;
     std::string heads;
     for (const int32_t target : kTargets) {
       const int64_t at = carrier + kHeadBytes + std::ssize(heads);
@@ -98,7 +99,7 @@ class BrokerWithSecrets final : public AccessFixture {
       out.Write(body_bytes);
       positions_.push_back(at);
     }
-    EXPECT_EQ(send(heads), carrier);
+    store::ReplaceBody(broker_env_->files(), Options().store_path_root_dir, {carrier}, heads);
   }
 
   static proto::Command OnOwnNames(int32_t code) {

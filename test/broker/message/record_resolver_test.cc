@@ -9,6 +9,7 @@
 #include "common/message/message_id.h"
 #include "common/message/names.h"
 #include "test/broker/transaction/transactions_fixture.h"
+#include "test/store/replace_body.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -29,14 +30,11 @@ class RecordResolverTest : public TransactionsTest {
     fields.properties = properties;
     RecordDraft draft{.bytes = {}, .record_count = 0, .crc = RecordCrc::kNone};
     EXPECT_TRUE(AppendRecord(fields, draft).ok());
-    // The offsets of two equally sized messages predict the offset of the third.
-    const auto send = [&] { return IdOf(Send({.topic = "Carrier", .body = draft.bytes})).log_offset; };
-    const LogOffset first = send();
-    const LogOffset second = send();
+    const LogOffset carrier = IdOf(Send({.topic = "Carrier", .body = draft.bytes})).log_offset;
     constexpr int64_t kBodyAt = 88;
-    const LogOffset at = second + (second - first) + kBodyAt;
+    const LogOffset at = carrier + kBodyAt;
     PatchRecord(draft.bytes.data(), {QueueOffset{queue_offset}, at, broker_env_->clock().Wall()}, draft.crc);
-    EXPECT_EQ(send() + kBodyAt, at);
+    store::ReplaceBody(broker_env_->files(), Options().store_path_root_dir, carrier, draft.bytes);
     return at.value;
   }
   Command View(int64_t offset, const std::string& topic = {}) {

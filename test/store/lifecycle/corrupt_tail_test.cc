@@ -6,6 +6,7 @@
 #include "store/api/replicated_log.h"
 #include "store/log/tail_backup.h"
 #include "test/store/faulty_harness.h"
+#include "test/store/replace_body.h"
 
 namespace orbitmq::store {
 namespace {
@@ -67,6 +68,16 @@ TEST_F(CorruptTailTest, KilledRightAfterAFlush_KeepsTheLog) {
   Fill();
   Crash(Loss::kProcess);
   ExpectEachZeroedSectorRefused();
+}
+
+TEST_F(CorruptTailTest, PowerLossRightAfterAFlush_KeepsTheLog) {
+  Fill();
+  for (uint64_t seed = 0; seed < 8; ++seed) {
+    sim::SimDisk crashed(seed);
+    crashed.CloneFrom(disk());
+    crashed.Crash();
+    ExpectEachZeroedSectorRefused([&](StoreHarness& copy) { copy.disk().CloneFrom(crashed); });
+  }
 }
 
 TEST_F(CorruptTailTest, PowerLossBeforeTheCheckpoint_KeepsTheLog) {
@@ -177,7 +188,8 @@ TEST_F(CorruptTailTest, TornBodyFullOfRecordHeads_IsNotSearchedToTheEnd) {
   }
   Open();
   RunFor(Millis(100));
-  Append({.body = body});
+  Append({.body = std::string(body.size(), 'x')});
+  ReplaceBody(files(), options.root, {0}, body);
   Crash(Loss::kProcess);
   const auto plan = std::make_shared<FaultyFiles::Plan>();
   FaultyHarness copy(plan);

@@ -9,6 +9,7 @@
 #include "store/log/segment_file.h"
 #include "store/queue/light_queues.h"
 #include "store/queue/queue_unit.h"
+#include "test/store/replace_body.h"
 #include "test/store/store_fixture.h"
 
 namespace orbitmq::store {
@@ -252,7 +253,9 @@ TEST_F(StoreTest, Retention_ForgedCopyOfADeletedRecord_DoesNotKeepItsUnit) {
   const LogOffset forged_at = deleted + options.segment_bytes;
   PatchRecord(forged.bytes.data(), {{0}, forged_at, {}}, forged.crc);
   constexpr int64_t kBodyPosition = 88;
-  Append({.topic = "other", .body = std::string(deleted.value - kBodyPosition, 'x') + forged.bytes});
+  const std::string body = std::string(deleted.value - kBodyPosition, 'x') + forged.bytes;
+  const LogOffset carrier = Append({.topic = "other", .body = std::string(body.size(), 'x')}).log_offsets[0];
+  ReplaceBody(files(), options.root, carrier, body, {options.segment_bytes});
   Append({});
   RunFor(std::chrono::minutes(1));
   ASSERT_TRUE(store().ReadAt(forged_at).ok());
