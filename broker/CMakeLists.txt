@@ -90,6 +90,7 @@ orbitmq_module(NAME broker
     metadata/derived_topics.cc
     metadata/group_table.cc
     metadata/offset_encoding.cc
+    metadata/offset_fences.cc
     metadata/offset_removal.cc
     metadata/offset_table.cc
     metadata/persisted_file.cc
@@ -120,6 +121,7 @@ orbitmq_module(NAME broker
     pop/pop_retries.cc
     pop/pop_search.cc
     pop/pop_service.cc
+    replication/boot_file.cc
     replication/election_files.cc
     replication/epoch_frames.cc
     replication/epoch_handshake.cc

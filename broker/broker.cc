@@ -207,14 +207,10 @@ Status BrokerProcess::Open() {
   auto election_files = ElectionFiles::Load(env_, *options);
   if (!election_files.ok()) return election_files.status();
   election_files_ = *std::move(election_files);
-  if (election_files_ != nullptr) {
-    if (Status s = election_files_->CheckLogEnd(store_->watermarks().appended); !s.ok()) return s;
-  }
-  if (Status loaded = tables_.Load(
-          {env_, *executors_.disk, options_, identity_, *clients_, *stats_, *limits_, read_pool_});
-      !loaded.ok()) {
-    return loaded;
-  }
+  const LogOffset confirmed = election_files_ != nullptr ? election_files_->saved_confirmed() : LogOffset{0};
+  const Status loaded = tables_.Load({env_, *executors_.disk, options_, identity_, *clients_, *stats_,
+                                      *limits_, read_pool_, *store_, confirmed});
+  if (!loaded.ok()) return loaded;
   StartArchive({env_, options_, identity_, role_view_, tables_}, *std::move(bucket), store_->archive());
   // An outdated broker no longer learns what it must retain.
   store_->AddDeletionListener([&level = *tables_.format_level](store::ExpiringSegment segment) {
@@ -455,7 +451,8 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
                                                                   .parked_requests = *parked_requests_,
                                                                   .role_view = role_view_,
                                                                   .stats = *stats_,
-                                                                  .format_level = *tables_.format_level});
+                                                                  .format_level = *tables_.format_level,
+                                                                  .boot = *tables_.boot});
   CreateHandlers(std::move(overrides));
   listeners_ready_.store(true);
   tables_.topics->OnChange([this] {
@@ -555,8 +552,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
       [&](auto done) { store_->CloseAsync(time_left() - time_left() / 4, std::move(done)); });
   // Queued ahead of the table saves below. A failure is harmless: after a reboot, the next startup merely
   // assumes a power loss.
-  if (closed.ok() && election_files_ != nullptr)
-    executors_.disk->Post([this] { (void)election_files_->SaveCleanShutdown(); });
+  if (closed.ok()) executors_.disk->Post([this] { (void)tables_.boot->SaveCleanShutdown(); });
   // Consumption and delivery have stopped, so these files are final.
   const Result<Done> saved = co_await Await<Done>([&](auto done) {
     executors_.housekeeping->Post([this, done = std::move(done)]() mutable {

@@ -125,7 +125,10 @@ Status BrokerTables::Load(const Dependencies& deps) {
   const auto options = deps.options.Get();
   const auto path = [&](StoreFile file) { return store::PathOf(options->store_path_root_dir, file); };
   format_level = std::make_unique<FormatLevel>(deps.env, path(StoreFile::kFormatLevel));
-  Status status = format_level->Load();
+  boot = std::make_unique<BootFile>(deps.env, *options);
+  Status status = boot->Load(!deps.store.recovery().clean_shutdown);
+  if (status.ok() && deps.store.watermarks().appended < deps.confirmed) status = boot->MarkLostTail();
+  if (status.ok()) status = format_level->Load();
   const auto add = [&]<class Table>(std::unique_ptr<Table>& member, std::optional<QueueId> log_queue,
                                     typename Table::Dependencies table_deps) {
     if (!status.ok()) return;

@@ -12,6 +12,7 @@
 #include "broker/metadata/topic_table.h"
 #include "broker/metadata/user_table.h"
 #include "broker/quota/quota_ledger.h"
+#include "broker/replication/boot_file.h"
 #include "broker/service/master_services.h"
 #include "common/base/completion.h"
 #include "common/env/env.h"
@@ -33,6 +34,8 @@ struct BrokerTables final {
     BrokerStats& stats;
     LimitRegistry& limits;
     ReadPool& read_pool;
+    const store::MessageStore& store;
+    LogOffset confirmed;  // Under a controller, the log had reached this offset.
   };
   // Checks that the broker can serve the data directory, and creates config/ in a new one. Call it before
   // opening the store: the store creates the first segment, and a log without config/ means that the tables
@@ -46,6 +49,7 @@ struct BrokerTables final {
   void Save(Completion<Done> done);
 
   std::unique_ptr<FormatLevel> format_level{};
+  std::unique_ptr<BootFile> boot{};
 
   std::unique_ptr<TopicTable> topics{};
   std::unique_ptr<GroupTable> groups{};

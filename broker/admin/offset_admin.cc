@@ -62,8 +62,10 @@ void OffsetAdmin::AllConsumerOffsets(net::ServerRequest request) {
   // In controller mode an Apache slave may join at any time, and it cannot skip pullOffsetTable if the keys
   // are unquoted.
   const bool controller_mode = deps_.options.Get()->enable_controller_mode;
-  ReplyBody(request, deps_.offsets.Encode(controller_mode ? proto::JsonStyle::kStandard
-                                                          : proto::JsonStyle::kFastjson));
+  const auto style = controller_mode ? proto::JsonStyle::kStandard : proto::JsonStyle::kFastjson;
+  // Apache's brokers and tools have no use for fences, and need the table to fit in one frame.
+  const bool with_fences = (request.command().flag & proto::kFlagInParts) != 0;
+  ReplyBody(request, deps_.offsets.Encode(style, with_fences));
 }
 
 // Returns -1 if there is no such record.

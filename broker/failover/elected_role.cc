@@ -119,8 +119,8 @@ void ElectedRole::PersistLogState() {
   deps_.disk.Post([this] {
     // A failure leaves the previous value in place, and the next tick retries.
     (void)files_.SaveConfirmed(deps_.store);
-    if (const HaStatus ha = deps_.ha.status(); ha.master || ha.slave.reached_master_end)
-      (void)files_.ClearLostPower();
+    if (const HaStatus ha = deps_.ha.status(); ha.master ? ha.leads_epoch : ha.slave.reached_master_end)
+      (void)deps_.boot.Clear();
   });
 }
 
@@ -172,7 +172,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
       std::max(last_led_log_generation_.load(), context_.tables.copied_generation());
   details.possibly_behind =
       !ha.slave.reached_master_end || tables_generation != deps_.store.replication().generation();
-  details.lost_power = !ha.slave.reached_master_end && files_.lost_power();
+  details.lost_power = !ha.slave.reached_master_end && deps_.boot.lost_tail();
   details.master_contact_age_millis =
       ha.slave.last_heard ? std::chrono::duration_cast<Millis>(now - *ha.slave.last_heard).count()
                           : proto::kMasterLost;
@@ -288,6 +288,9 @@ Async<Done> ElectedRole::Promote() {
   master_query_lifetime_.Renew();
   context_.tables.SetMaster({});
   RoleMachine::PromotionSteps steps;
+  const bool unclean = view.unclean_epoch > history()->last() && view.unclean_epoch <= view.epoch;
+  steps.may_lack_messages =
+      unclean || (deps_.boot.may_lack_records() && !deps_.ha.status().slave.reached_master_end);
   steps.on_save_failed = [this] { promotion_failure_.store("the offsets cannot be written to the disk"); };
   steps.after_store_promoted = [&](Completion<Done> done) {
     deps_.ha.BeginEpoch(view.epoch, std::move(done));

@@ -8,6 +8,7 @@
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
 #include "broker/metadata/user_table.h"
+#include "broker/replication/boot_file.h"
 #include "broker/replication/ha_service.h"
 #include "broker/service/master_services.h"
 #include "broker/standby/role_view.h"
@@ -38,6 +39,7 @@ struct ReplicaDependencies {
   RoleView& role_view;
   BrokerStats& stats;
   FormatLevel& format_level;
+  BootFile& boot;
 };
 
 }  // namespace orbitmq::broker

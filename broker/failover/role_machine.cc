@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "broker/metadata/saves.h"
 #include "common/base/check.h"
 
 namespace orbitmq::broker {
@@ -103,7 +104,11 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
   });
   if (!prepared.ok()) co_return prepared;
   // The replay may have raised offsets, and replication ran until the store changed its role.
-  const Result<Done> clamped_again = co_await RunOn(deps_.disk, clamp_progress);
+  const Result<Done> clamped_again = co_await RunOn(deps_.disk, [&] {
+    const Status status = clamp_progress();
+    return steps.may_lack_messages ? CombineStatuses(status, deps_.offsets.FenceAtQueueEnds(deps_.store))
+                                   : status;
+  });
   // Continue despite an error: redelivering some messages is better than having no master.
   if (const Status status = updated.ok() ? clamped_again.status() : updated.status(); !status.ok()) {
     deps_.env.log().Error("failed to update consumer offsets during promotion",
@@ -114,6 +119,7 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
 
 void RoleMachine::BecomeMaster() {
   ORBITMQ_CHECK(deps_.options.Get()->broker_role != BrokerRole::kSlave, "only a promoted broker leads");
+  deps_.offsets.fences().BeginServing();
   deps_.services.SetActive(true);
   TransitionTo(RoleState::kMaster);
 }

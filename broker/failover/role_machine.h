@@ -63,6 +63,7 @@ class RoleMachine final {
     // On the worker, while the tables still follow. An error aborts the promotion.
     std::function<Status()> before_tables_promoted{};
     std::function<Status()> after_tables_promoted{};  // On the worker. An error is only logged.
+    bool may_lack_messages = false;  // That consumers have seen. Their offsets are then fenced.
   };
   // Enters kPromoting, runs ClampProgressToLog, and switches the store and the tables to the leader role.
   // After an error the state remains kPromoting. `steps` must outlive the operation.

@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/stubs/stub_call.h"
+#include "store/api/store_files.h"
 
 namespace orbitmq::broker {
 
@@ -47,6 +48,18 @@ StaticRole::StaticRole(ReplicaContext& context, PromotionTime& promotion_time)
             proto::DecodeHeader<proto::NotifyMinBrokerIdChangeRequestHeader>(incoming.command);
         if (header.ok()) context_.replicas.MinIdChanged(*header);
       }));
+  // A slave that is restarted as the master may not have caught up.
+  const std::string replicated =
+      store::PathOf(deps_.options.Get()->store_path_root_dir, store::StoreFile::kReplicated);
+  if (role_.state() != RoleState::kSlave && promotion_time_.since_ms() == 0 &&
+      deps_.env.files().Exists(replicated))
+    (void)deps_.boot.MarkLostTail();
+  if (role_.state() == RoleState::kMaster) FenceOffsetsIfTailLost();
+}
+
+// A full disk must not prevent startup. The next one then sets the fences again.
+void StaticRole::FenceOffsetsIfTailLost() {
+  if (deps_.boot.lost_tail() && deps_.offsets.FenceAtQueueEnds(deps_.store).ok()) (void)deps_.boot.Clear();
 }
 
 void StaticRole::Start(Task registered) {
@@ -140,12 +153,23 @@ Async<Done> StaticRole::RequireMasterDown() {
   co_return Done{};
 }
 
+Async<bool> StaticRole::HasLogOfDemotedMaster() {
+  if (last_master_.port == 0) co_return false;
+  const Result<proto::HARuntimeInfo> peer = co_await Await<proto::HARuntimeInfo>([&](auto done) {
+    context_.rpc->Call(last_master_, net::BareRequest(RequestCode::kGetBrokerHaStatus), kMasterProbeTimeout,
+                       net::ExpectBody<proto::HARuntimeInfo>(std::move(done)));
+  });
+  co_return peer.ok() && !peer->master &&
+      peer->ha_client_runtime_info.max_offset == deps_.store.watermarks().appended.value;
+}
+
 Async<Done> StaticRole::Promote(BrokerRole role) {
   const BrokerId old_id = deps_.options.Get()->broker_id;
   const Result<Done> left = co_await LeaveRole();
   if (!left.ok()) co_return left;
-  const RoleMachine::PromotionSteps none;
-  const Result<Done> promoted = co_await role_.Promote(role, none);
+  const Result<bool> complete = co_await HasLogOfDemotedMaster();
+  const RoleMachine::PromotionSteps steps{.may_lack_messages = !complete.ok() || !*complete};
+  const Result<Done> promoted = co_await role_.Promote(role, steps);
   if (!promoted.ok()) {
     role_.AbortPromotion();
     co_return co_await RevertRole(promoted.status());
@@ -203,6 +227,8 @@ void StaticRole::EnterRole(Completion<Done> ready) {
   }
   log_check_.ClearPendingDecision();
   promotion_time_.Clear();
+  // A promotion checks again whether this log is complete.
+  if (deps_.boot.lost_tail()) deps_.disk.Post([&boot = deps_.boot] { (void)boot.Clear(); });
   split_brain_.ClearOtherMaster();
   stepped_down_for_.clear();
   service_appender_.SetTarget(escape_route_);
@@ -353,8 +379,18 @@ void StaticRole::CompareLogs(std::vector<Endpoint> slaves, Completion<Done> read
       return ProbeAgain(std::move(ready));
     }
     recovered_tail_ = outcome == StartupLogCheck::Outcome::kLeadAfterRecovery;
-    MergeFromSlaves(std::move(slaves), std::move(ready));
+    if (!deps_.boot.lost_tail()) return MergeFromSlaves(std::move(slaves), std::move(ready));
+    Spawn(deps_.loop, role_lifetime_.token(), FenceAndMerge(std::move(slaves), std::move(ready)));
   }));
+}
+
+Async<Done> StaticRole::FenceAndMerge(std::vector<Endpoint> slaves, Completion<Done> ready) {
+  (void)co_await RunOn(deps_.disk, [this] {
+    FenceOffsetsIfTailLost();
+    return Status();
+  });
+  if (!stopped_) MergeFromSlaves(std::move(slaves), std::move(ready));
+  co_return Done{};
 }
 
 void StaticRole::MergeFromSlaves(std::vector<Endpoint> slaves, Completion<Done> ready) {

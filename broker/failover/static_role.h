@@ -61,6 +61,7 @@ class StaticRole final : public RolePolicy {
   Async<Done> PerformChange(BrokerRole role, BrokerId id);
   Status CheckChange(BrokerRole role) const;
   Async<Done> RequireMasterDown();
+  Async<bool> HasLogOfDemotedMaster();
   Async<Done> Promote(BrokerRole role);
   Async<Done> Demote(BrokerId id);
   // Resumes the previous role after the store failed to switch to the new one. Returns `why`.
@@ -88,6 +89,8 @@ class StaticRole final : public RolePolicy {
   // Compares the local log with the slaves' logs before leading. A promoted slave skips the comparison,
   // because the operator chose it with its current log.
   void CompareLogs(std::vector<Endpoint> slaves, Completion<Done> ready);
+  void FenceOffsetsIfTailLost();  // Blocks.
+  Async<Done> FenceAndMerge(std::vector<Endpoint> slaves, Completion<Done> ready);
   // Merges the tables that the slaves hold for this master, one slave at a time, starting with the last.
   void MergeFromSlaves(std::vector<Endpoint> slaves, Completion<Done> ready);
   void BecomeMaster(Completion<Done> ready);

@@ -27,6 +27,7 @@ KeyParts SplitKey(std::string_view key) {
 ConsumerOffsets::ConsumerOffsets(Dependencies deps)
     : deps_(std::move(deps)),
       table_(deps_.limit),
+      fences_(deps_.env, table_, [this](const OffsetKey& key) { MarkChanged(key); }),
       file_(deps_.env, deps_.disk, deps_.path, [this] { return Encode(proto::JsonStyle::kPretty); }) {}
 
 Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Dependencies deps) {
@@ -71,8 +72,8 @@ Status ConsumerOffsets::Read(std::string_view text) {
   return {};
 }
 
-std::string ConsumerOffsets::Encode(proto::JsonStyle style) const {
-  return EncodeOffsets(table_, version(), style);
+std::string ConsumerOffsets::Encode(proto::JsonStyle style, bool with_fences) const {
+  return EncodeOffsets(table_, version(), style, with_fences);
 }
 
 proto::DataVersion ConsumerOffsets::version() const {
@@ -84,6 +85,11 @@ proto::DataVersion ConsumerOffsets::version() const {
 void ConsumerOffsets::BumpVersion() {
   version_counter_.fetch_add(1, std::memory_order_relaxed);
   version_time_.store(deps_.env.clock().WallMillis(), std::memory_order_relaxed);
+}
+
+void ConsumerOffsets::MarkChanged(const OffsetKey& key) {
+  change_count_.fetch_add(1, std::memory_order_relaxed);
+  if (on_commit_) on_commit_(key);
 }
 
 Status ConsumerOffsets::Commit(const OffsetKey& key, int64_t offset, Holder creator) {
@@ -153,6 +159,7 @@ void ConsumerOffsets::RecordPop(const OffsetKey& key, int64_t next, int32_t in_f
   (void)table_.Update(key, kPrivileged, [next, in_flight](QueuePosition& queue) {
     queue.next_pull = next;
     queue.pop_in_flight = in_flight;
+    queue.fence = {};
   });
 }
 
@@ -209,8 +216,7 @@ std::optional<int64_t> ConsumerOffsets::ReportReset(const OffsetKey& key, int64_
     queue.reset_reports = 0;
   });
   if (!ended) return reset;
-  change_count_.fetch_add(1, std::memory_order_relaxed);
-  if (on_commit_) on_commit_(key);
+  MarkChanged(key);
   return reset;
 }
 
@@ -225,8 +231,7 @@ std::optional<int64_t> ConsumerOffsets::TakePendingReset(const OffsetKey& key, i
     queue.pending_reset = {};
     if (std::exchange(queue.topic_deleted, false)) reset.reset();
   });
-  change_count_.fetch_add(1, std::memory_order_relaxed);
-  if (on_commit_) on_commit_(key);
+  MarkChanged(key);
   return reset;
 }
 
@@ -258,6 +263,12 @@ Result<size_t> ConsumerOffsets::ClampToQueueEnds(store::QueueReader& queues) {
   if (!saved.ok()) return saved.Annotate("save the consumer offsets");
   saved_change_count_.store(changes, std::memory_order_relaxed);
   return clamped;
+}
+
+Status ConsumerOffsets::FenceAtQueueEnds(store::MessageStore& store) {
+  fences_.SetAtQueueEnds(store);
+  change_count_.fetch_add(1, std::memory_order_relaxed);
+  return ClampToQueueEnds(store).status();
 }
 
 void ConsumerOffsets::RemoveGroup(std::string_view group) {
@@ -431,6 +442,11 @@ void ConsumerOffsets::AddResets(const proto::ConsumerOffsetSerializeWrapper& fro
       }
     }
   }
+  if (!from.fence_table) return;
+  for (const auto& [key, queues] : *from.fence_table) {
+    const auto [topic, group] = SplitKey(key);
+    for (const auto& [queue_id, fence] : queues) fences_.Restore({group, topic, queue_id}, fence);
+  }
 }
 
 void ConsumerOffsets::SetFollower(bool follower) {
@@ -466,6 +482,7 @@ std::vector<ConsumerOffsets::OffsetAheadOfMaster> ConsumerOffsets::SyncFromMaste
   std::vector<OffsetAheadOfMaster> ahead;
   bool changed = false;
   table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
+    if (group == OffsetFences::kQueueFences) return;  // They expire.
     const auto master_queues = master.offset_table.find(KeyText(group, topic));
     for (QueuePosition& queue : positions.queues) {
       // The master may have forgotten a lite queue and restarted its offsets, so a larger one proves nothing.
@@ -473,7 +490,7 @@ std::vector<ConsumerOffsets::OffsetAheadOfMaster> ConsumerOffsets::SyncFromMaste
       const bool follows = !master_is_older || IsLiteQueue(topic);
       if (follows) {
         queue.topic_deleted = false;
-        queue.pending_reset = {};
+        queue.pending_reset = queue.fence = {};
       }
       if (!queue.committed) continue;
       std::optional<int64_t> master_offset;
@@ -537,8 +554,9 @@ size_t ConsumerOffsets::MergeFromSlave(const proto::ConsumerOffsetSerializeWrapp
       const auto range = queues.Range(QueueKey{std::string(topic), queue_id});
       const int64_t bounded = std::min(offset, range ? range->max.value : 0);
       table_.ForceUpdate({group, topic, queue_id}, [&taken, bounded](QueuePosition& queue) {
-        if (queue.pending_reset || bounded <= queue.committed.get().value_or(-1)) return;
-        queue.committed = bounded;
+        const int64_t fenced = std::min(bounded, queue.fence.get().value_or(bounded));
+        if (queue.pending_reset || fenced <= queue.committed.get().value_or(-1)) return;
+        queue.committed = fenced;
         ++taken;
       });
     }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/metadata/offset_fences.h"
 #include "broker/metadata/offset_table.h"
 #include "broker/metadata/persisted_file.h"
 #include "broker/metadata/replicated_table.h"
@@ -114,6 +115,9 @@ class ConsumerOffsets final : public ReplicatedTable {
   // Lowers and logs every offset that is past the end of its queue, and saves the table if the file differs.
   // Returns the number of offsets lowered. Called through ClampProgressToLog.
   Result<size_t> ClampToQueueEnds(store::QueueReader& queues);
+  // Sets the fences and saves the table. After an error, they are in effect and saved later. Blocks.
+  Status FenceAtQueueEnds(store::MessageStore& store);
+  OffsetFences& fences() { return fences_; }
 
   void RemoveGroup(std::string_view group);
   // Handles the deletion of a topic. Its consumers may keep their old offsets and would skip messages if the
@@ -143,7 +147,7 @@ class ConsumerOffsets final : public ReplicatedTable {
   std::set<std::string> TopicsOf(std::string_view group) const;  // Without lite queues.
   std::set<std::string> GroupsOf(std::string_view topic) const;
   // The table as a ConsumerOffsetSerializeWrapper. kPretty selects the form for the file.
-  std::string Encode(proto::JsonStyle style) const;
+  std::string Encode(proto::JsonStyle style, bool with_fences = true) const;
 
   // For OffsetJournal. Export adds the offset and the pending reset of one queue to `record`. Import replaces
   // those of all queues in `record`; it skips the offsets of topics for which `deleted` returns true.
@@ -200,12 +204,14 @@ class ConsumerOffsets final : public ReplicatedTable {
   void Notify(std::string_view topic, const ChangedQueues& changed) const;
   Status Read(std::string_view text);
   void BumpVersion();
+  void MarkChanged(const OffsetKey& key);
 
   static constexpr size_t kOffsetsAheadOfMasterMax = 1000;
   // Maximum number of queues of deleted topics whose reset is remembered.
   static constexpr size_t kDeletedQueueResetsMax = 100'000;
   Dependencies deps_;
   OffsetTable table_;
+  OffsetFences fences_;
   std::atomic<uint64_t> change_count_{0};
   std::atomic<uint64_t> saved_change_count_{0};
   std::atomic<int64_t> version_counter_{0};

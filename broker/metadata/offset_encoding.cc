@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/metadata/offset_encoding.h"
 
+#include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/json/json.h"
 #include "store/queue/light_queues.h"
@@ -29,14 +30,18 @@ std::string KeyText(std::string_view group, std::string_view topic) { return Str
 
 void ExportReset(const std::string& key_text, const QueuePosition& queue,
                  proto::ConsumerOffsetSerializeWrapper& to) {
+  if (queue.fence) {
+    if (!to.fence_table) to.fence_table.emplace();
+    (*to.fence_table)[key_text][queue.id] = *queue.fence;
+  }
   if (!queue.pending_reset) return;
   auto& resets = queue.topic_deleted ? to.begin_again_table : to.reset_table;
   if (!resets) resets.emplace();
   (*resets)[key_text][queue.id] = *queue.pending_reset;
 }
 
-std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& version,
-                          proto::JsonStyle style) {
+std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& version, proto::JsonStyle style,
+                          bool with_fences) {
   const bool for_file = style == proto::JsonStyle::kPretty;
   const bool large = table.size() > kLargeTableSize;
   proto::ConsumerOffsetSerializeWrapper all{
@@ -63,15 +68,18 @@ std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& ve
     (*all.group_topic_map)[std::string(group)].emplace(topic);
   });
   large_table.EndObject();
+  const std::string large_text = large_table.Take();
+  // Fences can double the size, which must not make the file too large to load.
+  if (!with_fences || large_text.size() > limits::kOffsetsFileBytesMax / 4) all.fence_table.reset();
   // Apache's broker cannot skip an unknown member with unquoted keys, and would load no offsets at all.
-  const bool extended = all.begin_again_table || all.reset_table;
+  const bool extended = all.begin_again_table || all.reset_table || all.fence_table;
   std::string json =
       proto::EncodeBody(all, large || (for_file && extended) ? proto::JsonStyle::kStandard : style);
   if (!large) return json;
   constexpr std::string_view kMember = "\"offsetTable\":";
   constexpr std::string_view kEmptyTable = "{}";
   const size_t table_at = json.find(StrCat(kMember, kEmptyTable)) + kMember.size();
-  return json.replace(table_at, kEmptyTable.size(), large_table.Take());
+  return json.replace(table_at, kEmptyTable.size(), large_text);
 }
 
 }  // namespace orbitmq::broker

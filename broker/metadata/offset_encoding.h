@@ -12,11 +12,11 @@ namespace orbitmq::broker {
 
 // Returns "topic@group".
 std::string KeyText(std::string_view group, std::string_view topic);
-// Adds the queue's pending reset, if it has one.
+// Adds the queue's pending reset and fence, if it has them.
 void ExportReset(const std::string& key_text, const QueuePosition& queue,
                  proto::ConsumerOffsetSerializeWrapper& to);
 // kPretty selects the form for the file.
-std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& version,
-                          proto::JsonStyle style);
+std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& version, proto::JsonStyle style,
+                          bool with_fences);
 
 }  // namespace orbitmq::broker

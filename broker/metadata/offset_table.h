@@ -52,6 +52,8 @@ struct QueuePosition {
   OptionalOffset next_pull{};
   OptionalOffset first_pull{};
   OptionalOffset pending_reset{};
+  OptionalOffset fence{};           // See OffsetFences.
+  uint32_t fence_end_s = 0;         // On the monotonic clock; 0 until it is passed. Not persisted.
   bool topic_deleted = false;       // The pending reset comes from the deletion of the topic.
   uint8_t reset_reports = 0;        // How many pulls have received the pending reset. Not persisted.
   bool committed_on_slave = false;  // Possibly not yet known to the master.

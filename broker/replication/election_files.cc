@@ -10,24 +10,6 @@
 #include "store/api/store_files.h"
 
 namespace orbitmq::broker {
-namespace {
-
-// Values that the `boot` file may contain instead of a boot id.
-constexpr std::string_view kAllSynced = "synced";
-constexpr std::string_view kLostPower = "lost";
-
-// A full disk must not prevent startup. An empty `boot` file needs no space and makes the next startup assume
-// a power loss.
-Status WriteOrEmpty(FileSystem& files, const std::string& path, std::string_view text) {
-  const Status written = WriteFileAtomically(files, path, text);
-  if (written.code() != StatusCode::kResourceExhausted) return written;
-  const auto file = files.Open(path, OpenMode::kCreate);
-  if (!file.ok()) return file.status();
-  const Status emptied = (*file)->Truncate(0);
-  return emptied.ok() ? (*file)->Sync() : emptied;
-}
-
-}  // namespace
 
 ElectionFiles::ElectionFiles(Env& env, const BrokerOptions& options)
     : env_(env),
@@ -36,9 +18,6 @@ ElectionFiles::ElectionFiles(Env& env, const BrokerOptions& options)
       history_path_(store::PathOf(options.store_path_root_dir, store::StoreFile::kEpochHistory,
                                   options.store_path_epoch_file)),
       confirmed_path_(store::PathOf(options.store_path_root_dir, store::StoreFile::kConfirmedOffset)),
-      boot_path_(store::PathOf(options.store_path_root_dir, store::StoreFile::kBootId)),
-      boot_file_contents_(options.flush_disk_type == store::FlushMode::kSync ? kAllSynced
-                                                                             : env.identity().boot_id),
       id_prefix_(StrCat(options.broker_cluster_name, "#", options.broker_name, "#")) {}
 
 Status ElectionFiles::CheckMode(Env& env, const BrokerOptions& options) {
@@ -56,7 +35,6 @@ Status ElectionFiles::CheckMode(Env& env, const BrokerOptions& options) {
 Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const BrokerOptions& options) {
   if (!options.enable_controller_mode) return std::unique_ptr<ElectionFiles>();
   auto files = std::make_unique<ElectionFiles>(env, options);
-  if (Status s = files->LoadBootFile(); !s.ok()) return s;
   const auto version =
       LoadFileWithBackup(env.files(), env.log(), {files->history_path_, limits::kConfigFileBytesMax},
                          [&files](std::string_view text) {
@@ -75,36 +53,6 @@ Result<std::unique_ptr<ElectionFiles>> ElectionFiles::Load(Env& env, const Broke
   }
   if (Status s = is_new ? files->SaveHistory({}) : Status(); !s.ok()) return s;
   return files;
-}
-
-// A killed process loses no data, because the kernel still writes back its pages.
-Status ElectionFiles::LoadBootFile() {
-  if (env_.files().Exists(boot_path_)) {
-    const auto before = ReadWholeFile(env_.files(), boot_path_, limits::kConfigFileBytesMax);
-    if (!before.ok()) return before.status();
-    const bool same_boot = !before->empty() && *before == env_.identity().boot_id;
-    lost_power_.store(*before == kLostPower || (!same_boot && *before != kAllSynced));
-    if (*before == (lost_power() ? kLostPower : boot_file_contents_)) return {};
-  }
-  const std::string directory = DirectoryOf(boot_path_);
-  if (Status s = CreateDirectoriesDurably(env_.files(), directory); !s.ok()) return s;
-  return WriteOrEmpty(env_.files(), boot_path_, lost_power() ? kLostPower : boot_file_contents_);
-}
-
-Status ElectionFiles::CheckLogEnd(LogOffset end) {
-  if (end >= saved_confirmed() || lost_power_.exchange(true)) return {};
-  return WriteOrEmpty(env_.files(), boot_path_, kLostPower);
-}
-
-Status ElectionFiles::ClearLostPower() {
-  if (!lost_power()) return {};
-  Status saved = WriteFileAtomically(env_.files(), boot_path_, boot_file_contents_);
-  if (saved.ok()) lost_power_.store(false);
-  return saved;
-}
-
-Status ElectionFiles::SaveCleanShutdown() {
-  return lost_power() ? Status() : WriteFileAtomically(env_.files(), boot_path_, kAllSynced);
 }
 
 Status ElectionFiles::LoadId() {

@@ -15,11 +15,10 @@
 namespace orbitmq::broker {
 
 // The files that a broker under a controller keeps alongside its log. Two use Apache's formats: the broker id
-// that the controller assigned, and the log's epoch history. Two are specific to OrbitMQ: the confirmed
-// offset, and the `boot` file, which shows whether the log may have lost its tail.
+// that the controller assigned, and the log's epoch history. The confirmed offset is specific to OrbitMQ.
 // Format: docs/internals/store-format/replication.md.
 //
-// Threads: history(), Confirmed and lost_power() from any thread. The other methods block; SaveHistory and
+// Threads: history() and Confirmed from any thread. The other methods block; SaveHistory and
 // SaveId must each be called from one thread at a time.
 // Invariant: the history is written before the id. An id without a history therefore means that the store was
 // lost, and the controller must not treat this broker as the same replica.
@@ -43,19 +42,7 @@ class ElectionFiles final {
   // Must also be called after a truncation, before the log grows again.
   Status SaveConfirmed(const store::MessageStore& store);
 
-  // Whether the machine went down under ASYNC_FLUSH, or the log lost its tail in another way, since this
-  // broker last had every acknowledged record.
-  bool lost_power() const { return lost_power_.load(); }
-  // Call at startup. A log that ends below the confirmed offset was corrupted or repaired.
-  Status CheckLogEnd(LogOffset end);
-  // Call when the log has every acknowledged record again.
-  Status ClearLostPower();
-  // Call after the store is closed and synced. The store's own clean shutdown marker is not sufficient,
-  // because a repair also sets it.
-  Status SaveCleanShutdown();
-
  private:
-  Status LoadBootFile();
   Status LoadId();
   Status LoadConfirmed();
   Status ForgetId(std::string_view why);
@@ -64,14 +51,11 @@ class ElectionFiles final {
   const std::string id_path_;
   const std::string history_path_;
   const std::string confirmed_path_;
-  const std::string boot_path_;
-  const std::string boot_file_contents_;  // The contents of the boot file while no records are missing.
-  const std::string id_prefix_;           // "cluster#name#"
+  const std::string id_prefix_;  // "cluster#name#"
   BrokerId loaded_id_ = 0;
   SnapshotCell<EpochHistory> history_;
   Mutex saving_confirmed_;
   std::atomic<int64_t> saved_confirmed_{0};
-  std::atomic<bool> lost_power_{false};
 };
 
 }  // namespace orbitmq::broker

@@ -115,15 +115,24 @@ void OffsetHandler::Update(net::ServerRequest request) {
 Status OffsetHandler::Commit(const net::ServerRequest& request, const CommitHeader& header) {
   const OffsetKey key = OffsetKeyOfCommit(header);
   // Another broker may forward a stale commit that the consumer has long since superseded.
-  if ((request.command().flag & proto::kFlagForwarded) != 0 &&
-      deps_.offsets.Query(key) > header.commit_offset) {
+  const bool forwarded = (request.command().flag & proto::kFlagForwarded) != 0;
+  if (forwarded && deps_.offsets.Query(key) > header.commit_offset) {
     return {StatusCode::kUnavailable,
             "a forwarded commit cannot move an offset back; refresh the route and send it to the master"};
   }
   // Like Apache's broker, accept any offset from a tool. Apache's consumers commit one-way.
-  if (!request.command().oneway() && !header.orbitmq_within_queue.value_or(false))
-    return deps_.offsets.Commit(key, header.commit_offset, request.holder());
-  return deps_.offsets.CommitWithinQueue(key, header.commit_offset, request.holder(), deps_.store);
+  const bool within_queue = request.command().oneway() || header.orbitmq_within_queue.value_or(false);
+  const uint64_t connection = request.peer()->id();
+  int64_t offset = header.commit_offset;
+  if (within_queue || forwarded || deps_.clients.View(key.group, key.topic, connection).from_requester)
+    offset = deps_.offsets.fences().LimitCommit(key, offset, connection, request.holder());
+  const Status committed = within_queue
+                               ? deps_.offsets.CommitWithinQueue(key, offset, request.holder(), deps_.store)
+                               : deps_.offsets.Commit(key, offset, request.holder());
+  if (!committed.ok() || offset == header.commit_offset) return committed;
+  return {StatusCode::kUnavailable,
+          StrCat("committed only offset ", offset,
+                 " because later ones may have been reused after a failure; pull, then commit again")};
 }
 
 void OffsetHandler::ReplyToCommit(net::ServerRequest request, const OffsetKey& key, const Status& committed) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "broker/clients/client_table.h"
 #include "broker/config/broker_options.h"
 #include "broker/elected_durability/offset_journal.h"
 #include "broker/metadata/consumer_offsets.h"
@@ -21,6 +22,7 @@ class OffsetHandler final {
     const TopicTable& topics;
     GroupTable& groups;
     ConsumerOffsets& offsets;
+    const ClientTable& clients;
     store::MessageStore& store;
     OffsetJournal* journal = nullptr;  // Null without a controller.
   };

@@ -161,8 +161,16 @@ void PullHandler::Handle(net::ServerRequest request) {
   const auto commit = commits ? std::optional(header.commit_offset) : std::nullopt;
   if (const auto reset = deps_.offsets.ReportReset(key, header.queue_offset, commit))
     return RespondWithReset(std::move(job), *reset);
-  // The consumer sees the errors on its explicit commits.
-  if (commit) (void)deps_.offsets.CommitWithinQueue(key, *commit, job.request.holder(), deps_.queues);
+  OffsetFences& fences = deps_.offsets.fences();
+  if (commit) {
+    const int64_t offset = fences.LimitCommit(key, *commit, job.read.peer, job.request.holder());
+    // The consumer sees the errors on its explicit commits.
+    (void)deps_.offsets.CommitWithinQueue(key, offset, job.request.holder(), deps_.queues);
+  }
+  const OffsetFences::Pull pull{header.queue_offset, job.read.peer, job.may_wait,
+                                options->broker_id != kMasterId};
+  if (const auto fence = fences.CheckPull(key, pull, deps_.queues))
+    return RespondWithFence(std::move(job), {*fence});
   Read(std::move(job));
 }
 
@@ -359,7 +367,11 @@ PullHandler::Decision PullHandler::DecideResponse(const PullJob& job, const Brok
                                           .bytes_behind_max = HotBytesOf(options),
                                           .default_broker = job.default_broker,
                                           .broker_when_slow = job.broker_when_slow});
-    decision.suggested_broker = advice.broker;
+    // Only a pull from the master ends the fence that holds back the group's commits.
+    const bool fenced =
+        group && !group->master.empty() &&
+        deps_.offsets.Position({job.group, job.read.queue.topic, job.read.queue.queue_id}).fence;
+    decision.suggested_broker = fenced ? kMasterId : advice.broker;
     if (advice.redirect_now) {
       if (decision.code == ResponseCode::kPullOffsetMoved) slice.next_begin = QueueOffset{job.read.offset};
       decision.code = ResponseCode::kPullRetryImmediately;
@@ -451,6 +463,27 @@ void PullHandler::Respond(PullJob job, store::QueueSlice slice, const Decision& 
     StrAppend(remark, "; ", decision.not_parked.text());
   net::ReplyTyped(job.request, decision.code, header, std::move(remark),
                   JoinAdjacent(std::move(slice.records)));
+}
+
+// Responds as if the queue still ended at the fence, which the SDK takes for a truncation instead of a reset.
+void PullHandler::RespondWithFence(PullJob job, QueueOffset fence) {
+  const auto range = deps_.queues.Range(job.read.queue).value_or(store::OffsetRange{});
+  auto committed = deps_.offsets.Query({job.group, job.read.queue.topic, job.read.queue.queue_id});
+  const GroupView group = deps_.clients.View(job.group, job.read.queue.topic, job.read.peer);
+  if (group.message_model == proto::MessageModel::kBroadcasting) committed.reset();
+  proto::PullMessageResponseHeader header;
+  header.next_begin_offset =
+      std::max(std::min(committed.value_or(fence.value), fence.value), range.min.value);
+  header.min_offset = range.min.value;
+  header.max_offset = fence.value;
+  header.topic_sys_flag = job.topic_sys_flag;
+  header.group_sys_flag = job.group_sys_flag;
+  // After PULL_OFFSET_MOVED, Apache's clients discard unprocessed messages, and only a committed offset leads
+  // back to those. They also follow the offset in an empty response, which the SDK never does backwards.
+  const bool is_sdk = job.read.whole_batches && job.request.command().language == proto::Language::kCpp;
+  const bool moves = committed || is_sdk || job.read.offset > range.max.value;
+  net::ReplyTyped(job.request, moves ? ResponseCode::kPullOffsetMoved : ResponseCode::kPullRetryImmediately,
+                  header, std::string(StatusName(ReadStatus::kOffsetOverflowBadly)), {});
 }
 
 void PullHandler::RespondWithReset(PullJob job, int64_t offset) {

@@ -106,6 +106,7 @@ class PullHandler final {
   void Respond(PullJob job, store::QueueSlice slice, const Decision& decision);
   int64_t BytesBehind(const QueueKey& queue, const store::QueueSlice& slice) const;
   void RespondWithReset(PullJob job, int64_t offset);
+  void RespondWithFence(PullJob job, QueueOffset fence);
   MonoTime WaitUntil(const Header& header, const BrokerOptions& options) const;
 
   // How long a slave holds a pull before redirecting the consumer to the master.

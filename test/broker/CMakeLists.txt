@@ -17,6 +17,7 @@ orbitmq_test(NAME broker_test
     config/broker_options_test.cc
     config/vip_port_test.cc
     failover/startup_log_check_test.cc
+    failover/offset_fence_test.cc
     failover/progress_clamp_test.cc
     failover/role_change_test.cc
     failover/role_machine_test.cc

@@ -139,7 +139,6 @@ void FaultInjector::Inject(FaultKind kind) {
 }
 
 void FaultInjector::CrashBroker(BrokerNode& broker, SimEnv::Loss loss) {
-  if (loss == SimEnv::Loss::kPower && !broker.sync_flush()) return Blackout();
   if (sync_failed_.contains(broker.name())) return ClearSyncFailure(broker);
   cluster_.Kill(broker, loss);
   StartLater(broker, time_.Between(300, 5000));

@@ -34,9 +34,6 @@ const char* FaultName(FaultKind kind);
 
 // Injects seeded random faults into the cluster until ClearFaults is called. Faults may overlap, and both
 // brokers may be down at the same time.
-//
-// A broker with asynchronous flush loses power only during a blackout. Otherwise a consumer could have read
-// past the end of the surviving log, and by design of the protocol it would then skip messages.
 class FaultInjector final {
  public:
   FaultInjector(World& world, Cluster& cluster, uint64_t seed);

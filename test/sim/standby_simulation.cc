@@ -168,7 +168,7 @@ class StandbyRun final {
     if (!master_->up()) ++at_slave_;
     if (group != kSteady) return;
     int64_t& next = steady_next_[queue];
-    if (message.queue_offset() < next) {
+    if (message.queue_offset() < next && !world_.log.Has("fencing their offsets")) {
       world_.history.findings.Add(
           "backwards", StrCat("the stable consumer got offset ", message.queue_offset(), " of queue ", queue,
                               ", after everything below ", next));

@@ -17,7 +17,8 @@ namespace orbitmq::sim {
 // On every fourth seed, the NameServer is also killed during phases 1, 2 and 4.
 //
 // Checks, in addition to checkers/delivery, queue_order and replica:
-// - The stable consumer receives each offset of a queue once and in ascending order, from either broker.
+// - The stable consumer receives each offset of a queue once and in ascending order, from either broker,
+//   until a promotion fences the offsets.
 // - While the master is down, every acknowledged message is consumed from the slave.
 // - Offsets committed to the slave reach the master shortly after it returns, and a consumer that starts then
 //   does not begin below them.

@@ -174,6 +174,27 @@ TEST_F(ControllerModeTest, UncleanElection_OldReplicasTruncateAcknowledgedMessag
   EXPECT_EQ(GroupState().in_sync_replicas.size(), 3U);
 }
 
+TEST_F(ControllerModeTest, UncleanElection_FencesOffsetsAtTheNextMasterToo) {
+  sim::BrokerNode& behind = At(Slave().broker_address);
+  Send(Master(), 5);
+  Pull(Master(), 0);
+  Commit(5);
+  Kill(behind);
+  ASSERT_EQ(Send(Master(), 5), 5);
+  RunSeconds(6);
+  AllowUncleanElection();
+  for (auto& broker : brokers_) Kill(*broker);
+  behind.Start();
+  RunSeconds(5);
+  for (auto& broker : brokers_) broker->Start();
+  RunSeconds(5);
+  ASSERT_EQ(Send(behind, 10), 10);
+  EXPECT_EQ(*Pull(behind, 10).ext.Find("nextBeginOffset"), "5");
+  Kill(behind);
+  RunSeconds(5);
+  EXPECT_EQ(*Pull(Master(), 10).ext.Find("nextBeginOffset"), "5");
+}
+
 TEST_F(ControllerModeTest, ControllerRestoredFromBackup_StillUpdatesTheInSyncSet) {
   backup_.CloneFrom(controller_.host().disk);
   sim::BrokerNode& slave = At(Slave().broker_address);

@@ -13,6 +13,7 @@
 
 #include "broker/config/limits.h"
 #include "broker/failover/master_health.h"
+#include "broker/replication/boot_file.h"
 #include "broker/replication/election_files.h"
 #include "broker/replication/epoch_frames.h"
 #include "broker/replication/in_sync_set.h"
@@ -445,13 +446,14 @@ class ElectionFilesTest : public testing::Test {
 
 TEST_F(ElectionFilesTest, DiskIsFull_StartsAndAssumesPowerLossNextTime) {
   options_.flush_disk_type = store::FlushMode::kAsync;
-  ASSERT_TRUE((*ElectionFiles::Load(env_, options_))->SaveCleanShutdown().ok());
+  BootFile boot(env_, options_);
+  ASSERT_TRUE(boot.Load(false).ok() && boot.SaveCleanShutdown().ok());
   host_.disk.SetQuota(host_.disk.UsedBytes());
-  const auto on_full_disk = ElectionFiles::Load(env_, options_);
-  ASSERT_TRUE(on_full_disk.ok()) << on_full_disk.status().ToString();
-  EXPECT_FALSE((*on_full_disk)->lost_power());
+  ASSERT_TRUE(boot.Load(false).ok());
+  EXPECT_FALSE(boot.lost_tail());
   host_.disk.SetQuota(uint64_t{1} << 30);
-  EXPECT_TRUE((*ElectionFiles::Load(env_, options_))->lost_power());
+  ASSERT_TRUE(boot.Load(false).ok());
+  EXPECT_TRUE(boot.lost_tail());
 }
 
 TEST_F(ElectionFilesTest, PowerLoss_AtAnyStepOfASave_LeavesTheIdAndAHistory) {

@@ -12,6 +12,12 @@ constexpr char kName[] = "queue_order";
 
 void QueueOrderChecker::OnSeen(const QueueLocation& location, int64_t queue_offset, Seen seen,
                                std::string_view source) {
+  // A consumer may still hold messages that the broker has lost.
+  for (Loss& loss : losses_) {
+    if (loss.broker == location.broker && seen.number < loss.messages_sent &&
+        queue_offset >= loss.ends[location.queue])
+      return;
+  }
   const auto [known, inserted] = content_.try_emplace({location, queue_offset}, seen);
   if (inserted) return;
   Seen& before = known->second;
@@ -56,6 +62,7 @@ void QueueOrderChecker::ForgetLost(const StoreImage& image) {
     const auto end = ends.find(location.queue);
     return end == ends.end() || item.first.second >= end->second;
   });
+  losses_.push_back({image.broker, std::move(ends), history_.messages.size()});
 }
 
 }  // namespace orbitmq::sim

@@ -5,6 +5,7 @@
 #include <map>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "test/sim/run_history.h"
 #include "test/sim/store_image.h"
@@ -28,7 +29,14 @@ class QueueOrderChecker final {
   void ForgetLost(const StoreImage& image);
 
  private:
+  struct Loss {
+    std::string broker;
+    std::map<QueueKey, int64_t> ends;  // Of the surviving queues.
+    size_t messages_sent = 0;
+  };
+
   RunHistory& history_;
+  std::vector<Loss> losses_;
   std::map<std::pair<QueueLocation, int64_t>, Seen> content_;
 };
 

@@ -30,6 +30,8 @@ using QueueOffsetMap = std::map<int32_t, int64_t>;
 struct ConsumerOffsetSerializeWrapper {
   std::optional<std::map<std::string, QueueOffsetMap>> begin_again_table{};
   std::optional<DataVersion> data_version{};
+  // OrbitMQ extension: the offsets from which the master may have reused those of lost messages.
+  std::optional<std::map<std::string, QueueOffsetMap>> fence_table{};
   std::optional<std::map<std::string, std::set<std::string>>> group_topic_map{};
   std::optional<std::map<std::string, int64_t>> lmq_offset_table{};
   std::map<std::string, QueueOffsetMap> offset_table{};  // The key is "topic@group".
@@ -37,9 +39,10 @@ struct ConsumerOffsetSerializeWrapper {
   // OrbitMQ extension: administrative offset resets that the consumer has not been notified of yet.
   std::optional<std::map<std::string, QueueOffsetMap>> reset_table{};
   ORBITMQ_FIELDS(ConsumerOffsetSerializeWrapper, ORBITMQ_OPTIONAL(begin_again_table),
-                 ORBITMQ_OPTIONAL(data_version), ORBITMQ_OPTIONAL(group_topic_map),
-                 ORBITMQ_OPTIONAL(lmq_offset_table), ORBITMQ_OPTIONAL(offset_table),
-                 ORBITMQ_OPTIONAL(pull_offset_table), ORBITMQ_OPTIONAL(reset_table))
+                 ORBITMQ_OPTIONAL(data_version), ORBITMQ_OPTIONAL(fence_table),
+                 ORBITMQ_OPTIONAL(group_topic_map), ORBITMQ_OPTIONAL(lmq_offset_table),
+                 ORBITMQ_OPTIONAL(offset_table), ORBITMQ_OPTIONAL(pull_offset_table),
+                 ORBITMQ_OPTIONAL(reset_table))
 };
 
 // Decodes entry by entry, so the number of offsets is not subject to limits::kJsonValuesMax.

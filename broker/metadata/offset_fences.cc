@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/metadata/offset_fences.h"
+
+#include <algorithm>
+
+#include "common/base/strings.h"
+#include "common/message/lite_topic.h"
+#include "common/message/names.h"
+
+namespace orbitmq::broker {
+namespace {
+
+// Its "fence" is the end of the return period in epoch milliseconds. It sorts last, and so is copied last.
+constexpr OffsetKey kPeriodEnd{OffsetFences::kQueueFences, "~", 0};
+constexpr size_t kReportEntriesMax = 1'000'000;
+
+uint64_t ReportKeyOf(const OffsetKey& key, uint64_t connection) {
+  return NameHash()(StrCat(connection, " ", key.queue_id, " ", key.topic, " ", key.group));
+}
+
+uint32_t MonotonicSeconds(MonoTime time) {
+  return static_cast<uint32_t>((time - MonoTime{}) / std::chrono::seconds(1));
+}
+
+// The broker itself keeps the positions of system groups and in lite queues, which are popped.
+bool CanBeFenced(std::string_view group, std::string_view topic) {
+  return !IsSystemGroup(group) && group != names::kUnknownGroups && group != names::kToolsConsumerGroup &&
+         !IsLiteQueue(topic);
+}
+
+}  // namespace
+
+void OffsetFences::SetAtQueueEnds(store::MessageStore& store) {
+  const auto end_of = [&store](const QueueKey& queue) {
+    return store.Range(queue).value_or(store::OffsetRange{}).max.value;
+  };
+  used_.store(true);
+  table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
+    if (!CanBeFenced(group, topic)) return;
+    for (QueuePosition& queue : positions.queues) {
+      if (!queue.committed) continue;
+      queue.fence = std::min(end_of({std::string(topic), queue.id}), queue.fence.get().value_or(INT64_MAX));
+      queue.fence_end_s = 0;
+    }
+  });
+  const bool keeps_lower = InReturnPeriod();
+  for (const QueueKey& key : store.Queues()) {
+    if (IsLiteQueue(key.topic)) continue;
+    table_.ForceUpdate({kQueueFences, key.topic, key.queue_id}, [&, end = end_of(key)](QueuePosition& queue) {
+      queue.fence = keeps_lower ? std::min(end, queue.fence.get().value_or(0)) : end;
+    });
+  }
+  StartReturnPeriod();
+  awaits_serving_.store(true);
+  env_.log().Info("the log may lack messages that consumers have read; fencing their offsets");
+  const MutexLock lock(mutex_);
+  reports_.clear();
+}
+
+void OffsetFences::Restore(const OffsetKey& key, int64_t fence) {
+  used_.store(true);
+  table_.ForceUpdate(key, [fence](QueuePosition& queue) {
+    queue.fence = fence;
+    queue.fence_end_s = 0;
+  });
+}
+
+void OffsetFences::BeginServing() {
+  if (!awaits_serving_.exchange(false)) return;
+  if (InReturnPeriod()) StartReturnPeriod();
+  // The offset journal was not running when the fences were set.
+  const auto report = [this](std::string_view group, std::string_view topic,
+                             const TopicPositions& positions) {
+    for (const QueuePosition& queue : positions.queues) {
+      if (queue.fence) on_change_({group, topic, queue.id});
+    }
+  };
+  table_.ForEach(report, OffsetTable::LiteQueues::kSkip);
+}
+
+void OffsetFences::StartReturnPeriod() {
+  Restore(kPeriodEnd, env_.clock().WallMillis() + kReturnPeriod / Millis(1));
+}
+
+bool OffsetFences::InReturnPeriod() {
+  const OptionalOffset end_ms = table_.Find(kPeriodEnd).value_or(QueuePosition{}).fence;
+  if (!end_ms) return false;
+  // A clock that is far behind must not prolong the period.
+  const int64_t now_ms = env_.clock().WallMillis();
+  if (now_ms < *end_ms && *end_ms <= now_ms + 2 * kReturnPeriod / Millis(1)) return true;
+  table_.RemoveGroup(kQueueFences);
+  return false;
+}
+
+std::optional<int64_t> OffsetFences::FenceOf(const OffsetKey& key, const QueuePosition& position) {
+  if (!CanBeFenced(key.group, key.topic)) return std::nullopt;
+  if (position.committed) {
+    if (!position.fence) return std::nullopt;
+    // An administrator, or a member that has passed the fence, may have committed beyond it.
+    if (position.fence_end_s == 0 || MonotonicSeconds(env_.clock().Monotonic()) < position.fence_end_s)
+      return std::max(*position.fence, *position.committed);
+    table_.ForceUpdate(key, [](QueuePosition& queue) { queue.fence = {}; });
+    (void)InReturnPeriod();
+    on_change_(key);
+    return std::nullopt;
+  }
+  if (position.topic_deleted || !InReturnPeriod()) return std::nullopt;
+  // The queue may have been lost entirely.
+  return table_.Find({kQueueFences, key.topic, key.queue_id})
+      .value_or(QueuePosition{})
+      .fence.get()
+      .value_or(0);
+}
+
+int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection, Holder creator) {
+  if (!used_.load()) return offset;
+  const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
+  const std::optional<int64_t> fence = FenceOf(key, position);
+  if (!fence) return offset;
+  // The group's earlier commits may have been lost with the messages.
+  if (!position.committed)
+    (void)table_.Update(key, creator, [&](QueuePosition& queue) { queue.fence = *fence; });
+  const MutexLock lock(mutex_);
+  const auto reports = reports_.find(ReportKeyOf(key, connection));
+  return reports != reports_.end() && reports->second == kReportsMax ? offset : std::min(offset, *fence);
+}
+
+std::optional<int64_t> OffsetFences::CheckPull(const OffsetKey& key, const Pull& pull,
+                                               store::QueueReader& queues) {
+  if (!used_.load()) return std::nullopt;
+  const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
+  std::optional<int64_t> fence = FenceOf(key, position);
+  if (!fence) return std::nullopt;
+  const auto [min, max] = queues.Range({std::string(key.topic), key.queue_id}).value_or(store::OffsetRange{});
+  // The master may have messages that this slave lacks.
+  if (pull.at_slave && (pull.offset > max.value || position.committed.get().value_or(*fence) < min.value))
+    return std::nullopt;
+  fence = std::min(std::max(*fence, min.value), max.value);
+  const bool beyond = pull.offset > *fence;
+  if (beyond && !position.committed && !pull.waits) return std::nullopt;
+  {
+    const MutexLock lock(mutex_);
+    // Fencing the connections again only repeats messages.
+    if (reports_.size() >= kReportEntriesMax) reports_.clear();
+    int& reports = reports_[ReportKeyOf(key, pull.connection)];
+    if (beyond && reports < kReportsMax) {
+      ++reports;
+      return fence;
+    }
+    reports = kReportsMax;
+  }
+  if (position.fence && position.fence_end_s == 0) {
+    const uint32_t end_s = MonotonicSeconds(env_.clock().Monotonic() + kReturnPeriod);
+    table_.ForceUpdate(key, [end_s](QueuePosition& queue) { queue.fence_end_s = end_s; });
+  }
+  return std::nullopt;
+}
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/replication/boot_file.h"
+
+#include "common/base/limits.h"
+#include "common/env/file_system.h"
+#include "store/api/store_files.h"
+
+namespace orbitmq::broker {
+namespace {
+
+// Values that the file may contain instead of a boot id.
+constexpr std::string_view kAllSynced = "synced";
+constexpr std::string_view kLostTail = "lost";
+
+}  // namespace
+
+BootFile::BootFile(Env& env, const BrokerOptions& options)
+    : env_(env),
+      path_(store::PathOf(options.store_path_root_dir, store::StoreFile::kBootId)),
+      contents_(options.flush_disk_type == store::FlushMode::kSync ? kAllSynced : env.identity().boot_id),
+      elected_(options.enable_controller_mode),
+      unknown_(options.accept_missing) {}
+
+// A killed process loses no data, because the kernel still writes back its pages.
+Status BootFile::Load(bool crashed) {
+  const bool exists = env_.files().Exists(path_);
+  const Result<std::string> before =
+      exists ? ReadWholeFile(env_.files(), path_, limits::kConfigFileBytesMax) : std::string();
+  if (!before.ok()) return before.status();
+  // A process that does not maintain the file has crashed.
+  if (crashed && (!exists || (*before == kAllSynced && contents_ != kAllSynced))) unknown_.store(true);
+  const bool same_boot = !before->empty() && *before == env_.identity().boot_id;
+  lost_tail_.store((exists && !same_boot && *before != kAllSynced) || (unknown_.load() && !elected_));
+  if (exists && *before == (lost_tail() ? kLostTail : contents_)) return {};
+  Status saved = CreateDirectoriesDurably(env_.files(), DirectoryOf(path_));
+  if (saved.ok()) saved = WriteOrEmpty(lost_tail() ? kLostTail : contents_);
+  return !exists && !elected_ && saved.code() == StatusCode::kResourceExhausted ? Status() : saved;
+}
+
+// A full disk must not prevent startup. An empty file needs no space and makes the next startup assume a
+// power loss.
+Status BootFile::WriteOrEmpty(std::string_view text) {
+  const Status written = WriteFileAtomically(env_.files(), path_, text);
+  if (written.code() != StatusCode::kResourceExhausted) return written;
+  const auto file = env_.files().Open(path_, OpenMode::kCreate);
+  if (!file.ok()) return file.status();
+  const Status emptied = (*file)->Truncate(0);
+  return emptied.ok() ? (*file)->Sync() : emptied;
+}
+
+Status BootFile::MarkLostTail() { return lost_tail_.exchange(true) ? Status() : WriteOrEmpty(kLostTail); }
+
+Status BootFile::Clear() {
+  unknown_.store(false);
+  if (!lost_tail()) return {};
+  Status saved = WriteFileAtomically(env_.files(), path_, contents_);
+  if (saved.ok()) lost_tail_.store(false);
+  return saved;
+}
+
+Status BootFile::SaveCleanShutdown() {
+  return lost_tail() ? Status() : WriteFileAtomically(env_.files(), path_, kAllSynced);
+}
+
+}  // namespace orbitmq::broker

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+// A consumer that has read lost messages must not skip the new messages at their offsets.
+#include "broker/metadata/offset_fences.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "test/broker/failover/role_change_fixture.h"
+
+namespace orbitmq::broker {
+namespace {
+
+class OffsetFenceTest : public RoleChangeTest {
+ protected:
+  // The queue has 10 messages at the crash, and G has committed 3. It has 20 when the consumers return.
+  void CrashAndGrow(sim::SimEnv::Loss loss = sim::SimEnv::Loss::kPower,
+                    const std::function<void()>& while_down = {}) {
+    Start();
+    SendTo(0, 10);
+    Pull();
+    ASSERT_EQ(CommitOffset("T", 3).code, 0);
+    Run(seconds(11));
+    Crash(loss);
+    StartProcess();
+    if (while_down) while_down();
+    ASSERT_TRUE(TryStart().ok());
+    broker_host_.disk.DenyCreate({});
+    SendTo(0, 10);
+    Run(seconds(1));
+  }
+  // The offset from which a consumer at `offset` gets its next message.
+  int64_t ResumesAt(int64_t offset, const std::string& group = "G") {
+    proto::Command pull = PullRequest({.group = group, .offset = offset, .wait = Millis(100), .max = 1});
+    pull.language = proto::Language::kJava;
+    last_ = CallLeader(std::move(pull));
+    return last_.code == 0 ? offset
+                           : proto::DecodeHeader<proto::PullMessageResponseHeader>(last_)->next_begin_offset;
+  }
+  void CommitAsConsumer(int64_t offset, const std::string& group = "G") {
+    proto::Command request = CommitRequest(offset);
+    request.ext.Set("consumerGroup", group);
+    caller_->Oneway(std::move(request), leader_);
+    Run(Millis(100));
+  }
+  void BecomeAnotherClient() {
+    caller_ = NewCaller(StrCat("client", hosts_.size()), StrCat("10.0.9.", hosts_.size()));
+  }
+  void StartBothInSync() {
+    ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
+    ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0) == 10 && OffsetAtSlave() == 3; }));
+  }
+  void GrowAtSlave() {
+    leader_ = kSlave;
+    for (int i = 0; i < 10; ++i) ASSERT_TRUE(Eventually([&] { return SendAt(kSlave) == 0; }));
+    Run(seconds(1));
+  }
+
+  proto::Command last_;
+};
+
+TEST_F(OffsetFenceTest, PowerLoss_ConsumerGoesBack_AndMayThenSeek) {
+  CrashAndGrow();
+  EXPECT_EQ(ResumesAt(15), 3);
+  EXPECT_EQ(last_.code, ResponseCode::kPullOffsetMoved);
+  EXPECT_EQ(*last_.ext.Find("maxOffset"), "10");
+  EXPECT_EQ(ResumesAt(15), 3) << "the first response may have been lost";
+  EXPECT_EQ(ResumesAt(3), 3);
+  EXPECT_EQ(ResumesAt(15), 15);
+}
+
+TEST_F(OffsetFenceTest, PowerLoss_CommitStopsAtTheFence) {
+  CrashAndGrow();
+  Heartbeat(*caller_, "client", "unsaved", "T");
+  for (const char* group : {"G", "unsaved"}) {
+    CommitAsConsumer(15, group);
+    EXPECT_EQ(CommittedOffset("T", 0, group), 10);
+    EXPECT_EQ(ResumesAt(15, group), 10);
+    EXPECT_EQ(ResumesAt(10, group), 10);
+    CommitAsConsumer(15, group);
+    EXPECT_EQ(CommittedOffset("T", 0, group), 15);
+  }
+}
+
+TEST_F(OffsetFenceTest, AnotherMember_IsFencedUntilTheGroupsPeriodEnds) {
+  CrashAndGrow();
+  EXPECT_EQ(ResumesAt(3), 3);
+  BecomeAnotherClient();
+  Heartbeat(*caller_, "stale", "G", "T");
+  EXPECT_EQ(CommitOffset("T", 15).code, ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(ResumesAt(15), 10);
+  Run(OffsetFences::kReturnPeriod + seconds(1));
+  EXPECT_EQ(ResumesAt(15), 15);
+  Run(seconds(11));
+  EXPECT_EQ(
+      ReadWholeFile(broker_env_->files(), "/data/config/consumerOffset.json", 10'000)->find("fenceTable"),
+      std::string::npos);
+}
+
+TEST_F(OffsetFenceTest, Slave_EnforcesItsMastersFence) {
+  StartBothInSync();
+  Run(seconds(11));
+  Crash(sim::SimEnv::Loss::kPower);
+  Start(Master());
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Eventually([&] { return SendAt(kMaster) == 0; }));
+  Run(seconds(20));
+  const proto::Command for_apache = caller_->CallWithoutHeader(RequestCode::kGetAllConsumerOffset);
+  EXPECT_FALSE(BodyOf<proto::ConsumerOffsetSerializeWrapper>(for_apache).fence_table);
+  Stop();
+  Run(seconds(3));
+  leader_ = kSlave;
+  CommitAsConsumer(15);
+  EXPECT_EQ(OffsetAtSlave(), 10);
+  EXPECT_EQ(ResumesAt(15, "broadcast"), 10);
+  EXPECT_EQ(ResumesAt(15), 10);
+}
+
+TEST_F(OffsetFenceTest, Broadcasting_IgnoresAnOldCommittedOffset) {
+  CrashAndGrow();
+  proto::HeartbeatData heartbeat;
+  heartbeat.client_id = "member";
+  proto::ConsumerData& consumer = heartbeat.consumer_data_set.emplace_back();
+  consumer.group_name = "G";
+  consumer.message_model = proto::MessageModel::kBroadcasting;
+  ASSERT_EQ(caller_->CallWithoutHeader(RequestCode::kHeartBeat, proto::EncodeBody(heartbeat)).code, 0);
+  EXPECT_EQ(ResumesAt(15), 10);
+}
+
+TEST_F(OffsetFenceTest, KillOrCleanRestart_SetsNoFence) {
+  CrashAndGrow(sim::SimEnv::Loss::kProcess);
+  EXPECT_EQ(ResumesAt(15), 15);
+  Stop();
+  Start();
+  EXPECT_FALSE(Logged("fencing"));
+}
+
+TEST_F(OffsetFenceTest, Fence_OutlastsAnotherPowerLossAndTheReturnPeriod) {
+  CrashAndGrow();
+  Crash(sim::SimEnv::Loss::kPower);
+  Start();
+  EXPECT_EQ(ResumesAt(15, "broadcast"), 10);
+  Run(OffsetFences::kReturnPeriod + seconds(1));
+  EXPECT_EQ(ResumesAt(15), 3);
+}
+
+TEST_F(OffsetFenceTest, RestoredStoreOnAnUnwritableDisk_StartsWithFences) {
+  CrashAndGrow(sim::SimEnv::Loss::kProcess, [this] {
+    ASSERT_TRUE(broker_env_->files().Remove("/data/orbitmq/boot").ok());
+    broker_host_.disk.DenyCreate("/data/config/");
+  });
+  EXPECT_EQ(ResumesAt(15), 3);
+}
+
+TEST_F(OffsetFenceTest, ApplicationThatInsists_IsServed) {
+  CrashAndGrow();
+  for (const char* group : {"G", "broadcast"}) {
+    for (int i = 0; i < OffsetFences::kReportsMax; ++i) EXPECT_LT(ResumesAt(15, group), 15);
+    EXPECT_EQ(ResumesAt(15, group), 15);
+  }
+}
+
+TEST_F(OffsetFenceTest, Tools_AreNotFenced) {
+  CrashAndGrow();
+  EXPECT_EQ(Pull({.group = "browser", .offset = 15}).code, 0);
+  ASSERT_EQ(CommitOffset("T", 15).code, 0);
+  EXPECT_EQ(ResumesAt(15), 15);
+}
+
+TEST_F(OffsetFenceTest, Broadcasting_EachMemberGoesBackDuringTheReturnPeriod) {
+  CrashAndGrow();
+  for (int member = 0; member < 2; ++member) {
+    EXPECT_EQ(ResumesAt(15, "broadcast"), 10);
+    EXPECT_EQ(last_.code, ResponseCode::kPullRetryImmediately);
+    EXPECT_EQ(ResumesAt(10, "broadcast"), 10);
+    EXPECT_EQ(ResumesAt(15, "broadcast"), 15);
+    BecomeAnotherClient();
+  }
+  Run(OffsetFences::kReturnPeriod);
+  EXPECT_EQ(ResumesAt(15, "broadcast"), 15);
+}
+
+TEST_F(OffsetFenceTest, ForcedSwitch_SetsFences) {
+  StartBothInSync();
+  Crash();
+  ASSERT_TRUE(PromoteSlave());
+  GrowAtSlave();
+  EXPECT_EQ(ResumesAt(15), 3);
+}
+
+TEST_F(OffsetFenceTest, SlaveRestartedAsMaster_SetsFences) {
+  StartBothInSync();
+  Crash();
+  StopSlave();
+  BrokerOptions options = Slave();
+  options.broker_role = BrokerRole::kAsyncMaster;
+  options.broker_id = kMasterId;
+  StartSlave(options);
+  GrowAtSlave();
+  EXPECT_EQ(ResumesAt(15), 3);
+}
+
+TEST_F(OffsetFenceTest, PlannedSwitch_SetsNoFence) {
+  StartBothInSync();
+  SwitchToSlave();
+  GrowAtSlave();
+  EXPECT_EQ(ResumesAt(15), 15);
+}
+
+}  // namespace
+}  // namespace orbitmq::broker
