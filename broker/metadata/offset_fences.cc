@@ -104,12 +104,10 @@ std::optional<int64_t> OffsetFences::FenceOf(const OffsetKey& key, const QueuePo
     on_change_(key);
     return std::nullopt;
   }
+  // Read it first, because another thread may end the period and remove it.
+  const auto queue = table_.Find({kQueueFences, key.topic, key.queue_id}).value_or(QueuePosition{});
   if (position.topic_deleted || !InReturnPeriod()) return std::nullopt;
-  // The queue may have been lost entirely.
-  return table_.Find({kQueueFences, key.topic, key.queue_id})
-      .value_or(QueuePosition{})
-      .fence.get()
-      .value_or(0);
+  return queue.fence.get().value_or(0);  // The queue may have been lost entirely.
 }
 
 int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection, Holder creator) {

@@ -21,6 +21,7 @@ class OffsetFenceTest : public RoleChangeTest {
     StartProcess();
     if (while_down) while_down();
     ASSERT_TRUE(TryStart().ok());
+    Run(seconds(1));  // Until it leads.
     broker_host_.disk.DenyCreate({});
     SendTo(0, 10);
     Run(seconds(1));
