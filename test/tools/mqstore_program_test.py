@@ -204,6 +204,9 @@ def repair_of_a_replica_needs_accept_loss(fixture):
         flip(log, log.read_bytes().index(b"first"))
         before = log.read_bytes()
         assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
+        # As in an elected replica of 0.1.0 with storePathEpochFile.
+        (store / "orbitmq/replicated").rename(store / "orbitmq/confirmed")
+        assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
         assert log.read_bytes() == before
         assert "done" in fixture.run("repair", store, "--yes", "--accept-loss").stdout
 
@@ -257,7 +260,8 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
             path.unlink()
         (store / "abort").touch()
         assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
-        assert "No queue entry confirms" in fixture.run("repair", store, "--dry-run", code=1).stdout
+        plan = fixture.run("repair", store, "--dry-run", "--accept-loss", code=1).stdout
+        assert "No queue entry confirms" in plan
 
     def lose_power(store):
         crash(store)

@@ -158,7 +158,7 @@ Status StoreRepair::CheckNoAvoidableLoss(StoreDirectory& store) const {
       verify_result_.wrong_record_crc ||
       std::ranges::any_of(verify_result_.log_corruption, &LogWalk::Corruption::records_follow);
   const auto exists = [&store](store::StoreFile file) { return store.files().Exists(store.Path(file)); };
-  if (!discards || !(exists(kReplicated) || exists(kEpochHistory))) return {};
+  if (!discards || !(exists(kReplicated) || exists(kEpochHistory) || exists(kConfirmedOffset))) return {};
   return {
       StatusCode::kFailedPrecondition,
       "this store belongs to a replica group, and a repair would lose the corrupt messages although another "
