@@ -50,7 +50,9 @@ void RetentionHold::Poll() {
           "keeping an old segment until the master has copied and replicated its pending messages",
           {{"service", deps_.service}, {"file_begin", held.file.begin.value}});
     }
-    const Duration poll_delay = std::max(held.poll_delay, (now - poll_start) * kHoldPollDelayFactor);
+    // Once the segment is superseded, a poll only compares watermarks.
+    const Duration next_cost = held.superseded ? Duration{} : now - poll_start;
+    const Duration poll_delay = std::max(held.poll_delay, next_cost * kHoldPollDelayFactor);
     held.poll_delay = std::min(held.poll_delay * 2, kHoldPollMax);
     timer_ = deps_.executor.PostAt(now + poll_delay, [this] { Poll(); });
     return;

@@ -76,6 +76,7 @@ orbitmq_test(NAME broker_features_test
     requests/assignment_test.cc
     requests/dead_letters_test.cc
     service/retention_hold_test.cc
+    service/retention_poll_test.cc
     shared_limits_test.cc
     timer/timer_listing_test.cc
     timer/timer_rate_limiter_test.cc
