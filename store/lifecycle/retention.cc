@@ -335,6 +335,14 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
   if (pending_releases_ == 0) return true;
   // A corrupt message keeps the services from copying the intact ones, which a repair can still save.
   if (!reserve_exhausted_ || deps_.has_read_failure()) return false;
+  // The operator prefers rejected sends to a loss, and the archive does not replace pending messages.
+  if (!deps_.options.delete_unexpired && !IsExpired(*oldest)) {
+    if (kept_log_throttle_.Allows(deps_.clock)) {
+      deps_.log.Error("the disk is too full to move the pending messages of an old log file; free some space",
+                      {{"file", oldest->path()}, {"disk", DescribeSpace()}});
+    }
+    return false;
+  }
   deps_.log.Warn("deleting a log file that still has pending messages: the disk is full",
                  {{"file", oldest->path()}, {"disk", DescribeSpace()}});
   return true;
@@ -378,11 +386,12 @@ Progress Retention::DeleteSegment() {
   if (!IsCheckpointed(oldest->end()) || !IsReleased(oldest)) return Progress::kIdle;
   --deletions_left_;
   const bool early = !over_size_limit && forced && !replaced && (awaits_upload || !IsExpired(*oldest));
+  if (pending_releases_ > 0) RecordLoss(oldest->end());
   if (Status s = deps_.commit_log.DeleteOldestSegment(); !s.ok()) {
     deps_.log.Error("cannot delete an old log file", {{"status", s.ToString()}});
     return Progress::kIdle;
   }
-  if (pending_releases_ > 0) RecordLoss(oldest->end());
+  if (!loss_saved_) (void)SaveLoss();  // Before appends take the space.
   const auto holder = deps_.topics.HolderBelow(oldest->end());
   if (holder) {
     deps_.topics.CountOverride();

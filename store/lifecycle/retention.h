@@ -15,6 +15,7 @@
 #include "common/env/executor.h"
 #include "common/env/lifetime.h"
 #include "common/env/log.h"
+#include "common/env/log_throttle.h"
 #include "store/api/message_store.h"
 #include "store/index/key_index.h"
 #include "store/lifecycle/checkpointer.h"
@@ -39,6 +40,8 @@ namespace orbitmq::store {
 //
 // With tiered storage, only the deletion above disk_ratio_force removes a segment before its upload. Archived
 // segments are deleted above that ratio even if delete_unexpired is off, unless light queues need them.
+// With delete_unexpired off, even an exhausted reserve does not override the listeners of an unexpired
+// segment.
 //
 // Threads: the disk executor. A deletion delays appends only if they need the next segment, which the same
 // executor creates.
@@ -153,6 +156,7 @@ class Retention final {
   bool removing_files_ = false;
   bool awaits_checkpoint_ = false;
   std::vector<std::shared_ptr<ConsumeQueue>> queues_to_trim_;
+  LogThrottle kept_log_throttle_;
   Timer timer_;
   CoalescedTask trim_task_;
   CoalescedTask delete_task_;

@@ -84,6 +84,23 @@ TEST_P(RetentionHoldTest, Slave_DiskIsFull_KeepsTheSegmentUntilItsReserveIsExhau
   EXPECT_TRUE(Eventually([&] { return !HasFirstSegment(kSlave); }));
 }
 
+TEST_P(RetentionHoldTest, Slave_NoForcedDeletion_KeepsAnUnexpiredSegmentOnAFullDisk) {
+  BrokerOptions options = Small(Slave());
+  options.clean_file_forcibly_enable = false;
+  options.retention_bytes = 1;
+  StartWith("", Small(Master()));
+  StartSlave(options);
+  ASSERT_TRUE(Eventually([&] { return SlaveHasTopic("T"); }));
+  AddPending();
+  Run(seconds(15));
+  slave_host_.disk.OccupyPercent(100);
+  Run(seconds(15));
+  EXPECT_TRUE(HasFirstSegment(kSlave));
+  slave_host_.disk.OccupyPercent(0);
+  ExpireFirstSegment(kMaster);
+  EXPECT_TRUE(Eventually([&] { return !HasFirstSegment(kSlave); }));
+}
+
 TEST_P(RetentionHoldTest, Slave_QuotaBlocksReplication_ReleasesTheSegment) {
   StartPair();
   AddPending();

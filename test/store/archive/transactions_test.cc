@@ -41,6 +41,10 @@ TEST_F(ArchiveTransactionsTest, FullDiskWithoutForcedDeletion_CanStillCommit) {
   const HalfMessage half = ArchiveOpenTransaction();
   broker_host_.disk.OccupyPercent(92);
   Run(seconds(60));
+  broker_host_.disk.OccupyPercent(100);
+  Run(seconds(60));
+  broker_host_.disk.OccupyPercent(92);
+  Run(seconds(2));
   EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kSuccess);
   ExpectSegmentIsDeleted();
   EXPECT_EQ(Bodies("T"), Texts{"a"});

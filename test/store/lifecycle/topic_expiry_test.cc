@@ -229,6 +229,25 @@ TEST_F(TopicExpiryTest, PendingMessagesDeletedOnAFullDisk_LossIsRemembered) {
   EXPECT_GE(store().coverage().lost_below.value, options.segment_bytes);
 }
 
+TEST_F(TopicExpiryTest, PendingMessagesDeletedOnAFullDisk_LossIsSavedFirst) {
+  OpenWith({});
+  store().AddDeletionListener([](ExpiringSegment) {});
+  FillSegments(3);
+  Pass(hours(73));
+  std::vector<std::string> paths;
+  disk().SetObserver([&paths](const sim::SimDisk::Operation& operation) {
+    if (operation.path.find("lost_below") != std::string::npos ||
+        operation.kind == sim::SimDisk::Operation::Kind::kRemove)
+      paths.emplace_back(operation.path);
+  });
+  disk().SetSpaceLimit(disk().UsedBytes() * 200);
+  disk().OccupyPercent(99);
+  Pass(hours(0));
+  disk().SetObserver({});
+  ASSERT_FALSE(paths.empty());
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "lost_below", paths.front());
+}
+
 // A former master that was down for long hides its unreplicated messages before it truncates them.
 TEST_F(TopicExpiryTest, HiddenMessagesAreTruncated_QueueAcceptsTheLeadersMessages) {
   StoreHarness leader(2);
