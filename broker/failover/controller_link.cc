@@ -44,6 +44,12 @@ bool MeansUnknownBroker(int code) {
 
 }  // namespace
 
+bool MayHaveBeenOutOfSync(const ControllerView& before, const ControllerView& after) {
+  if (after.epoch == before.epoch || after.epoch <= 1) return false;
+  return !before.in_sync.sync_state_set.contains(after.own_id) ||
+         after.in_sync.sync_state_set_epoch > int64_t{before.in_sync.sync_state_set_epoch} + 1;
+}
+
 ControllerLink::ControllerLink(Dependencies deps)
     : deps_(std::move(deps)),
       loop_(deps_.env.NewExecutor({"bk-vote", ExecutorKind::kIo})),

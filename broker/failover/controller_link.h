@@ -37,6 +37,10 @@ struct ControllerView {
   friend bool operator==(const ControllerView&, const ControllerView&) = default;
 };
 
+// Whether an epoch began between two consecutive views while this broker may have been outside the in-sync
+// set. Apache's controllers advance the set's epoch by one with each change and each election.
+bool MayHaveBeenOutOfSync(const ControllerView& before, const ControllerView& after);
+
 // The state that a broker reports to the controllers in each heartbeat. A value type.
 struct HeartbeatState {
   int32_t epoch = 0;  // The epoch at the end of the log.

@@ -196,6 +196,7 @@ void ElectedRole::UpdateView(const ControllerView& view) {
   if (view.had_three_in_sync && !view_.had_three_in_sync) {
     deps_.worker.Post([this] { RaiseDefaultMinInSync(); });
   }
+  if (MayHaveBeenOutOfSync(view_, view)) maybe_unclean_epoch_ = view.epoch;
   view_ = view;
   // An isolated slave that is elected must accept its own slaves before the next tick.
   if (IsElected() && deps_.role_view.isolated()) CheckIsolation(deps_.env.clock().Monotonic());
@@ -288,7 +289,8 @@ Async<Done> ElectedRole::Promote() {
   master_query_lifetime_.Renew();
   context_.tables.SetMaster({});
   RoleMachine::PromotionSteps steps;
-  const bool unclean = view.unclean_epoch > history()->last() && view.unclean_epoch <= view.epoch;
+  const int32_t unclean_epoch = view.apache_controllers ? maybe_unclean_epoch_ : view.unclean_epoch;
+  const bool unclean = unclean_epoch > history()->last() && unclean_epoch <= view.epoch;
   steps.may_lack_messages =
       unclean || (deps_.boot.may_lack_records() && !deps_.ha.status().slave.reached_master_end);
   steps.on_save_failed = [this] { promotion_failure_.store("the offsets cannot be written to the disk"); };

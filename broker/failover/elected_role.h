@@ -87,6 +87,7 @@ class ElectedRole final : public RolePolicy {
   InitialGroups initial_groups_;
   std::optional<store::TopicCommand> unfinished_topic_command_;  // Set by ReplayOffsets for OpenToClients.
   ControllerView view_;
+  int32_t maybe_unclean_epoch_ = 0;    // Stands in for unclean_epoch under Apache's controllers.
   BrokerId elected_as_id_ = 0;         // The broker id under which this broker was elected.
   int32_t epoch_awaiting_tables_ = 0;  // The epoch in which OpenToClients waits for users and quotas.
   MonoTime leading_since_;

@@ -68,9 +68,7 @@ std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& ve
     (*all.group_topic_map)[std::string(group)].emplace(topic);
   });
   large_table.EndObject();
-  const std::string large_text = large_table.Take();
-  // Fences can double the size, which must not make the file too large to load.
-  if (!with_fences || large_text.size() > limits::kOffsetsFileBytesMax / 4) all.fence_table.reset();
+  if (!with_fences) all.fence_table.reset();
   // Apache's broker cannot skip an unknown member with unquoted keys, and would load no offsets at all.
   const bool extended = all.begin_again_table || all.reset_table || all.fence_table;
   std::string json =
@@ -79,7 +77,11 @@ std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& ve
   constexpr std::string_view kMember = "\"offsetTable\":";
   constexpr std::string_view kEmptyTable = "{}";
   const size_t table_at = json.find(StrCat(kMember, kEmptyTable)) + kMember.size();
-  return json.replace(table_at, kEmptyTable.size(), large_text);
+  json.replace(table_at, kEmptyTable.size(), large_table.Take());
+  // A file that is too large to load would cost all offsets.
+  if (with_fences && json.size() > limits::kOffsetsFileBytesMax)
+    return EncodeOffsets(table, version, style, false);
+  return json;
 }
 
 }  // namespace orbitmq::broker

@@ -369,7 +369,7 @@ PullHandler::Decision PullHandler::DecideResponse(const PullJob& job, const Brok
                                           .broker_when_slow = job.broker_when_slow});
     // Only a pull from the master ends the fence that holds back the group's commits.
     const bool fenced =
-        group && !group->master.empty() &&
+        advice.broker != kMasterId && group && !group->master.empty() &&
         deps_.offsets.Position({job.group, job.read.queue.topic, job.read.queue.queue_id}).fence;
     decision.suggested_broker = fenced ? kMasterId : advice.broker;
     if (advice.redirect_now) {

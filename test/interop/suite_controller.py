@@ -312,3 +312,6 @@ class UnderApache(Mixed):
                 self.roles(self.orbitmq, after=epoch)
                 epoch, history = self.group.epoch(), read_store_file(self.orbitmq, 'epochFileCheckpoint')
                 check('\n%d-' % epoch in history, 'the log is in an old epoch', history)
+        # The broker did not witness these elections, so they may have been unclean.
+        saved = read_store_file(self.orbitmq, 'config/consumerOffset.json')
+        check('fenceTable' in saved, 'the offsets are not fenced', saved)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A consumer that has read lost messages must not skip the new messages at their offsets.
+#include "broker/failover/controller_link.h"
 #include "broker/metadata/offset_fences.h"
 #include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "test/broker/failover/role_change_fixture.h"
@@ -112,6 +113,22 @@ TEST_F(OffsetFenceTest, Slave_EnforcesItsMastersFence) {
   EXPECT_EQ(ResumesAt(15), 10);
 }
 
+TEST_F(OffsetFenceTest, Slave_SendsASlowConsumerToTheMasterToPassItsFence) {
+  CrashAndGrow();
+  BrokerOptions options = Slave();
+  options.slave_read_enable = true;
+  options.access_message_in_memory_max_ratio = 0;
+  StartSlave(options);
+  ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0) == 20 && OffsetAtSlave() == 3; }));
+  leader_ = kSlave;
+  const auto suggested_to = [this](const std::string& group) {
+    EXPECT_EQ(ResumesAt(3, group), 3);
+    return proto::DecodeHeader<proto::PullMessageResponseHeader>(last_)->suggest_which_broker_id;
+  };
+  EXPECT_EQ(suggested_to("G"), kMasterId);
+  EXPECT_NE(suggested_to("Other"), kMasterId);
+}
+
 TEST_F(OffsetFenceTest, Broadcasting_IgnoresAnOldCommittedOffset) {
   CrashAndGrow();
   proto::HeartbeatData heartbeat;
@@ -201,6 +218,19 @@ TEST_F(OffsetFenceTest, PlannedSwitch_SetsNoFence) {
   SwitchToSlave();
   GrowAtSlave();
   EXPECT_EQ(ResumesAt(15), 15);
+}
+
+TEST(ControllerViewTest, ElectionIsCleanOnlyAfterTheLastSetWasSeen) {
+  const auto view = [](int32_t epoch, proto::SyncStateSet in_sync) {
+    return ControllerView{.own_id = 2, .master_address = {}, .epoch = epoch, .in_sync = std::move(in_sync)};
+  };
+  const ControllerView elected = view(4, {{2}, 8});
+  EXPECT_FALSE(MayHaveBeenOutOfSync(view(3, {{1, 2}, 7}), elected));
+  EXPECT_TRUE(MayHaveBeenOutOfSync(view(3, {{1}, 7}), elected));
+  EXPECT_TRUE(MayHaveBeenOutOfSync(view(3, {{1, 2}, 6}), elected)) << "it missed a change";
+  EXPECT_TRUE(MayHaveBeenOutOfSync({}, elected)) << "it has just started";
+  EXPECT_FALSE(MayHaveBeenOutOfSync({}, view(1, {{2}, 1}))) << "a new group";
+  EXPECT_FALSE(MayHaveBeenOutOfSync(elected, view(4, {{1, 2, 3}, 10}))) << "no election";
 }
 
 }  // namespace
