@@ -116,9 +116,11 @@ void ElectedRole::LeaveReplicaGroup() {
 }
 
 void ElectedRole::PersistLogState() {
-  deps_.disk.Post([this] {
+  deps_.disk.Post([this, has_master = followed_epoch_ != 0] {
     // A failure leaves the previous value in place, and the next tick retries.
     (void)files_.SaveConfirmed(deps_.store);
+    // Fences that this broker has yet to save remain due until another master takes over.
+    if (deps_.boot.reused_from() && !has_master) return;
     if (const HaStatus ha = deps_.ha.status(); ha.master ? ha.leads_epoch : ha.slave.reached_master_end)
       (void)deps_.boot.Clear();
   });

@@ -91,6 +91,13 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
   if (!clamped.ok()) co_return clamped;
   Result<Done> leads = co_await Await<Done>(
       [&](auto done) { deps_.ha.ChangeRole(store::LogRole::kLeader, {}, std::move(done)); });
+  if (leads.ok() && steps.may_lack_messages) {
+    // The next steps destroy the evidence, and may fail before the fences are saved.
+    leads = co_await RunOn(deps_.disk, [this] {
+      deps_.boot.MarkReuse(deps_.store.watermarks().appended);
+      return Status();
+    });
+  }
   if (leads.ok() && steps.after_store_promoted) {
     leads = co_await Await<Done>([&](auto done) { steps.after_store_promoted(std::move(done)); });
   }
@@ -106,8 +113,7 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
   // The replay may have raised offsets, and replication ran until the store changed its role.
   const Result<Done> clamped_again = co_await RunOn(deps_.disk, [&] {
     const Status status = clamp_progress();
-    return steps.may_lack_messages ? CombineStatuses(status, deps_.offsets.FenceAtQueueEnds(deps_.store))
-                                   : status;
+    return deps_.boot.reused_from() ? CombineStatuses(status, FenceOffsets()) : status;
   });
   // Continue despite an error: redelivering some messages is better than having no master.
   if (const Status status = updated.ok() ? clamped_again.status() : updated.status(); !status.ok()) {
@@ -115,6 +121,12 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
                           {{"error", status.ToString()}});
   }
   co_return Done{};
+}
+
+Status RoleMachine::FenceOffsets() {
+  BootFile& boot = deps_.boot;
+  boot.MarkReuse(deps_.store.watermarks().appended);
+  return deps_.offsets.Fence(deps_.store, *boot.reused_from(), [&boot] { (void)boot.Clear(); });
 }
 
 void RoleMachine::BecomeMaster() {

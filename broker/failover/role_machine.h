@@ -68,6 +68,9 @@ class RoleMachine final {
   // Enters kPromoting, runs ClampProgressToLog, and switches the store and the tables to the leader role.
   // After an error the state remains kPromoting. `steps` must outlive the operation.
   Async<Done> Promote(BrokerRole role, const PromotionSteps& steps);
+  // Fences the consumer offsets, and clears the boot file once the fences are saved. After an error they are
+  // in effect and saved later. Blocks: call it on the disk executor, or during startup.
+  Status FenceOffsets();
   // Returns to kSlave after the store failed to become the leader.
   void AbortPromotion() { TransitionTo(RoleState::kSlave); }
   // Enters kMaster: starts the master services and accepts sends.

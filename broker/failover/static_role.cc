@@ -57,9 +57,9 @@ StaticRole::StaticRole(ReplicaContext& context, PromotionTime& promotion_time)
   if (role_.state() == RoleState::kMaster) FenceOffsetsIfTailLost();
 }
 
-// A full disk must not prevent startup. The next one then sets the fences again.
+// A full disk must not prevent startup.
 void StaticRole::FenceOffsetsIfTailLost() {
-  if (deps_.boot.lost_tail() && deps_.offsets.FenceAtQueueEnds(deps_.store).ok()) (void)deps_.boot.Clear();
+  if (deps_.boot.lost_tail()) (void)role_.FenceOffsets();
 }
 
 void StaticRole::Start(Task registered) {
@@ -228,7 +228,7 @@ void StaticRole::EnterRole(Completion<Done> ready) {
   log_check_.ClearPendingDecision();
   promotion_time_.Clear();
   // A promotion checks again whether this log is complete.
-  if (deps_.boot.lost_tail()) deps_.disk.Post([&boot = deps_.boot] { (void)boot.Clear(); });
+  if (deps_.boot.may_lack_records()) deps_.disk.Post([&boot = deps_.boot] { (void)boot.Clear(); });
   split_brain_.ClearOtherMaster();
   stepped_down_for_.clear();
   service_appender_.SetTarget(escape_route_);

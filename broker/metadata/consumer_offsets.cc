@@ -92,7 +92,13 @@ void ConsumerOffsets::MarkChanged(const OffsetKey& key) {
   if (on_commit_) on_commit_(key);
 }
 
+void ConsumerOffsets::MarkSaved(uint64_t changes) {
+  saved_change_count_.store(changes, std::memory_order_relaxed);
+  if (on_fences_saved_) std::exchange(on_fences_saved_, {})();
+}
+
 Status ConsumerOffsets::Commit(const OffsetKey& key, int64_t offset, Holder creator) {
+  fences_.Inherit(key, creator);
   const bool follower = follower_.load(std::memory_order_relaxed);
   OptionalOffset previous = offset;
   const Status admitted = table_.Update(key, creator, [&](QueuePosition& queue) {
@@ -182,6 +188,7 @@ bool ConsumerOffsets::PoppedRecently(std::string_view group, std::string_view to
 }
 
 Status ConsumerOffsets::Reset(const OffsetKey& key, int64_t offset, Holder creator) {
+  fences_.Inherit(key, creator);
   const Status admitted = table_.Update(key, creator, [offset](QueuePosition& queue) {
     queue.committed = queue.next_pull = queue.pending_reset = offset;
     queue.pop_in_flight = QueuePosition::kNotPopped;
@@ -261,17 +268,19 @@ Result<size_t> ConsumerOffsets::ClampToQueueEnds(store::QueueReader& queues) {
   const uint64_t changes = change_count_.load(std::memory_order_relaxed);
   const Status saved = file_.SaveNowIfStale(changes != saved_change_count_.load(std::memory_order_relaxed));
   if (!saved.ok()) return saved.Annotate("save the consumer offsets");
-  saved_change_count_.store(changes, std::memory_order_relaxed);
+  MarkSaved(changes);
   return clamped;
 }
 
-Status ConsumerOffsets::FenceAtQueueEnds(store::MessageStore& store) {
-  fences_.SetAtQueueEnds(store);
+Status ConsumerOffsets::Fence(store::MessageStore& store, LogOffset reused_from, Task on_saved) {
+  fences_.Set(store, reused_from);
+  on_fences_saved_ = std::move(on_saved);
   change_count_.fetch_add(1, std::memory_order_relaxed);
   return ClampToQueueEnds(store).status();
 }
 
 void ConsumerOffsets::RemoveGroup(std::string_view group) {
+  if (group == OffsetFences::kQueueFences) return;
   table_.RemoveGroup(group);
   change_count_.fetch_add(1, std::memory_order_relaxed);
   BumpVersion();
@@ -287,6 +296,7 @@ bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
   ChangedQueues changed;
   table_.UpdateRanges(
       {OffsetTable::Only(topic)}, [&](std::string_view group, std::string_view, TopicPositions& positions) {
+        if (group == OffsetFences::kQueueFences && topic == OffsetFences::kPeriodEnd.topic) return;
         found = true;
         const bool subscribed = subscribers.contains(std::string(group));
         for (QueuePosition& queue : positions.queues) {
@@ -451,6 +461,7 @@ void ConsumerOffsets::AddResets(const proto::ConsumerOffsetSerializeWrapper& fro
 
 void ConsumerOffsets::SetFollower(bool follower) {
   follower_.store(follower, std::memory_order_relaxed);
+  fences_.ForgetConnections();
   table_.UpdateAll([follower](std::string_view, std::string_view, TopicPositions& positions) {
     for (QueuePosition& queue : positions.queues) {
       queue.committed_on_slave = false;
@@ -553,6 +564,7 @@ size_t ConsumerOffsets::MergeFromSlave(const proto::ConsumerOffsetSerializeWrapp
     for (const auto& [queue_id, offset] : key_queues) {
       const auto range = queues.Range(QueueKey{std::string(topic), queue_id});
       const int64_t bounded = std::min(offset, range ? range->max.value : 0);
+      fences_.Inherit({group, topic, queue_id}, kPrivileged);
       table_.ForceUpdate({group, topic, queue_id}, [&taken, bounded](QueuePosition& queue) {
         const int64_t fenced = std::min(bounded, queue.fence.get().value_or(bounded));
         if (queue.pending_reset || fenced <= queue.committed.get().value_or(-1)) return;
@@ -577,7 +589,7 @@ void ConsumerOffsets::Flush(Completion<Done> done) {
   }
   file_.journal().RequireRewrite();
   file_.Save([this, changes, done = std::move(done)](Result<Done> result) mutable {
-    if (result.ok()) saved_change_count_.store(changes, std::memory_order_relaxed);
+    if (result.ok()) MarkSaved(changes);
     if (done) done(std::move(result));
   });
 }

@@ -10,8 +10,6 @@
 namespace orbitmq::broker {
 namespace {
 
-// Its "fence" is the end of the return period in epoch milliseconds. It sorts last, and so is copied last.
-constexpr OffsetKey kPeriodEnd{OffsetFences::kQueueFences, "~", 0};
 constexpr size_t kReportEntriesMax = 1'000'000;
 
 uint64_t ReportKeyOf(const OffsetKey& key, uint64_t connection) {
@@ -30,9 +28,13 @@ bool CanBeFenced(std::string_view group, std::string_view topic) {
 
 }  // namespace
 
-void OffsetFences::SetAtQueueEnds(store::MessageStore& store) {
-  const auto end_of = [&store](const QueueKey& queue) {
-    return store.Range(queue).value_or(store::OffsetRange{}).max.value;
+void OffsetFences::Set(store::MessageStore& store, LogOffset reused_from) {
+  const bool has_grown = store.watermarks().appended > reused_from;
+  const auto end_of = [&](const QueueKey& queue) {
+    const store::OffsetRange range = store.Range(queue).value_or(store::OffsetRange{});
+    if (!has_grown) return range.max.value;
+    const Result<QueueOffset> reused = store.FirstOffsetFrom(queue, reused_from);
+    return reused.ok() && reused_from >= store.watermarks().min ? reused->value : range.min.value;
   };
   used_.store(true);
   table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
@@ -53,12 +55,25 @@ void OffsetFences::SetAtQueueEnds(store::MessageStore& store) {
   StartReturnPeriod();
   awaits_serving_.store(true);
   env_.log().Info("the log may lack messages that consumers have read; fencing their offsets");
+}
+
+void OffsetFences::Inherit(const OffsetKey& key, Holder creator) {
+  if (!used_.load()) return;
+  const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
+  if (position.committed) return;
+  if (const std::optional<int64_t> fence = FenceOf(key, position))
+    (void)table_.Update(key, creator, [&](QueuePosition& queue) { queue.fence = *fence; });
+}
+
+void OffsetFences::ForgetConnections() {
   const MutexLock lock(mutex_);
   reports_.clear();
 }
 
 void OffsetFences::Restore(const OffsetKey& key, int64_t fence) {
   used_.store(true);
+  const bool is_period_end = key.group == kQueueFences && key.topic == kPeriodEnd.topic;
+  if (is_period_end && last_period_end_.exchange(fence) != fence) ForgetConnections();
   table_.ForceUpdate(key, [fence](QueuePosition& queue) {
     queue.fence = fence;
     queue.fence_end_s = 0;
@@ -110,14 +125,11 @@ std::optional<int64_t> OffsetFences::FenceOf(const OffsetKey& key, const QueuePo
   return queue.fence.get().value_or(0);  // The queue may have been lost entirely.
 }
 
-int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection, Holder creator) {
+int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection) {
   if (!used_.load()) return offset;
   const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
   const std::optional<int64_t> fence = FenceOf(key, position);
   if (!fence) return offset;
-  // The group's earlier commits may have been lost with the messages.
-  if (!position.committed)
-    (void)table_.Update(key, creator, [&](QueuePosition& queue) { queue.fence = *fence; });
   const MutexLock lock(mutex_);
   const auto reports = reports_.find(ReportKeyOf(key, connection));
   return reports != reports_.end() && reports->second == kReportsMax ? offset : std::min(offset, *fence);

@@ -28,20 +28,27 @@ class OffsetFences final {
   static constexpr int kReportsMax = 5;
   // The fences of queues are stored as this group's, so that they are saved and replicated too.
   static constexpr std::string_view kQueueFences = "CID_RMQ_SYS_ORBITMQ:FENCES";
+  // Its "fence" is the end of the return period in epoch milliseconds. It sorts last, and so is copied last.
+  static constexpr OffsetKey kPeriodEnd{kQueueFences, "~", 0};
 
   // `on_change` is called when a stored fence must be saved and replicated.
   OffsetFences(Env& env, OffsetTable& table, std::function<void(const OffsetKey&)> on_change)
       : env_(env), table_(table), on_change_(std::move(on_change)) {}
 
-  // Call before the log grows. Keeps lower fences.
-  void SetAtQueueEnds(store::MessageStore& store);
+  // Fences each queue where it ended when the log ended at `reused_from`. Keeps lower fences. Blocks.
+  void Set(store::MessageStore& store, LogOffset reused_from);
+  // Call before a commit. A group's first offset takes over the queue's fence, because its earlier commits
+  // may have been lost with the messages.
+  void Inherit(const OffsetKey& key, Holder creator);
+  // Makes every connection pass the fences again.
+  void ForgetConnections();
   // For a fence from a file or from the master.
   void Restore(const OffsetKey& key, int64_t fence);
-  // Call when the broker opens to clients as the master. Starts the return period after SetAtQueueEnds.
+  // Call when the broker opens to clients as the master. Starts the return period after Set.
   void BeginServing();
 
   // Returns `offset`, or the fence if the connection cannot commit that far.
-  int64_t LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection, Holder creator);
+  int64_t LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection);
 
   struct Pull {
     int64_t offset = 0;
@@ -63,6 +70,7 @@ class OffsetFences final {
   const std::function<void(const OffsetKey&)> on_change_;
   std::atomic<bool> used_{false};  // Spares pulls the lookups on a broker that has never had a fence.
   std::atomic<bool> awaits_serving_{false};
+  std::atomic<int64_t> last_period_end_{0};  // Identifies the latest set of fences.
   Mutex mutex_;
   // How often a fence was reported, by the hash of connection, group and queue; kReportsMax once it is
   // passed.

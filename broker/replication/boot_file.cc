@@ -2,6 +2,7 @@
 #include "broker/replication/boot_file.h"
 
 #include "common/base/limits.h"
+#include "common/base/strings.h"
 #include "common/env/file_system.h"
 #include "store/api/store_files.h"
 
@@ -11,6 +12,8 @@ namespace {
 // Values that the file may contain instead of a boot id.
 constexpr std::string_view kAllSynced = "synced";
 constexpr std::string_view kLostTail = "lost";
+// The marker of a broker that may lack records, but has not led yet.
+constexpr LogOffset kNoReuseYet{INT64_MAX};
 
 }  // namespace
 
@@ -27,14 +30,57 @@ Status BootFile::Load(bool crashed) {
   const Result<std::string> before =
       exists ? ReadWholeFile(env_.files(), path_, limits::kConfigFileBytesMax) : std::string();
   if (!before.ok()) return before.status();
+  if (Status s = LoadMarkers(); !s.ok()) return s;
   // A process that does not maintain the file has crashed.
   if (crashed && (!exists || (*before == kAllSynced && contents_ != kAllSynced))) unknown_.store(true);
+  if (unknown_.load() && elected_) MarkReuse(kNoReuseYet);
   const bool same_boot = !before->empty() && *before == env_.identity().boot_id;
   lost_tail_.store((exists && !same_boot && *before != kAllSynced) || (unknown_.load() && !elected_));
   if (exists && *before == (lost_tail() ? kLostTail : contents_)) return {};
   Status saved = CreateDirectoriesDurably(env_.files(), DirectoryOf(path_));
   if (saved.ok()) saved = WriteOrEmpty(lost_tail() ? kLostTail : contents_);
   return !exists && !elected_ && saved.code() == StatusCode::kResourceExhausted ? Status() : saved;
+}
+
+Status BootFile::LoadMarkers() {
+  const std::string directory = DirectoryOf(path_);
+  const auto entries = env_.files().List(directory);
+  if (!entries.ok()) return entries.status().code() == StatusCode::kNotFound ? Status() : entries.status();
+  const std::string prefix = StrCat(path_, "-");
+  for (const DirEntry& entry : *entries) {
+    const std::string path = StrCat(directory, "/", entry.name);
+    if (!path.starts_with(prefix)) continue;
+    if (const auto from = ParseInt<int64_t>(path.substr(prefix.size()))) markers_.insert(LogOffset{*from});
+  }
+  if (!markers_.empty()) unknown_.store(true);
+  return {};
+}
+
+// The offset is in the name, because an empty file needs no space.
+void BootFile::MarkReuse(LogOffset from) {
+  if (!markers_.empty() && *markers_.begin() <= from) return;
+  markers_.insert(from);
+  unknown_.store(true);
+  FileSystem& files = env_.files();
+  Status saved = CreateDirectoriesDurably(files, DirectoryOf(path_));
+  if (saved.ok()) saved = files.Open(StrCat(path_, "-", from.value), OpenMode::kCreate).status();
+  if (saved.ok()) saved = files.SyncDirectory(DirectoryOf(path_));
+  if (!saved.ok()) env_.log().Error("cannot record that offsets need fences", {{"error", saved.ToString()}});
+}
+
+std::optional<LogOffset> BootFile::reused_from() const {
+  if (markers_.empty() || *markers_.begin() == kNoReuseYet) return std::nullopt;
+  return *markers_.begin();
+}
+
+Status BootFile::RemoveMarkers() {
+  if (markers_.empty()) return {};
+  for (const LogOffset from : markers_) {
+    const Status removed = env_.files().Remove(StrCat(path_, "-", from.value));
+    if (!removed.ok() && removed.code() != StatusCode::kNotFound) return removed;
+  }
+  markers_.clear();
+  return env_.files().SyncDirectory(DirectoryOf(path_));
 }
 
 // A full disk must not prevent startup. An empty file needs no space and makes the next startup assume a
@@ -51,6 +97,7 @@ Status BootFile::WriteOrEmpty(std::string_view text) {
 Status BootFile::MarkLostTail() { return lost_tail_.exchange(true) ? Status() : WriteOrEmpty(kLostTail); }
 
 Status BootFile::Clear() {
+  if (Status s = RemoveMarkers(); !s.ok()) return s;
   unknown_.store(false);
   if (!lost_tail()) return {};
   Status saved = WriteFileAtomically(env_.files(), path_, contents_);

@@ -2,17 +2,21 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "broker/config/broker_options.h"
+#include "common/base/ids.h"
 #include "common/env/env.h"
 
 namespace orbitmq::broker {
 
-// The file orbitmq/boot, which shows whether the log may have lost its tail.
+// The file orbitmq/boot, which shows whether the log may have lost its tail, and the markers next to it.
 //
 // Format: docs/internals/store-format/replication.md.
-// Threads: the const methods from any thread. The others block, and are called one at a time.
+// Threads: lost_tail and may_lack_records from any thread. The others may block, and are called one at a
+// time.
 class BootFile final {
  public:
   BootFile(Env& env, const BrokerOptions& options);
@@ -27,13 +31,19 @@ class BootFile final {
   // delay an election; without controllers, it counts as a lost tail.
   bool may_lack_records() const { return lost_tail() || unknown_.load(); }
   Status MarkLostTail();
-  // Call when the log has every acknowledged record again, or this broker has led without them.
+  // Records that messages from this log offset on may reuse queue offsets. Works on a full disk; logs errors.
+  void MarkReuse(LogOffset from);
+  // The lowest such offset since the last Clear, across restarts.
+  std::optional<LogOffset> reused_from() const;
+  // Call when the log has every acknowledged record again, or the offset fences are saved.
   Status Clear();
   // Call after the store is closed and synced. The store's own clean shutdown marker is not sufficient,
   // because a repair also sets it.
   Status SaveCleanShutdown();
 
  private:
+  Status LoadMarkers();
+  Status RemoveMarkers();
   Status WriteOrEmpty(std::string_view text);
 
   Env& env_;
@@ -42,6 +52,7 @@ class BootFile final {
   const bool elected_;
   std::atomic<bool> lost_tail_{false};
   std::atomic<bool> unknown_;
+  std::set<LogOffset> markers_;
 };
 
 }  // namespace orbitmq::broker

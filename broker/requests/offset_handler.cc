@@ -125,7 +125,7 @@ Status OffsetHandler::Commit(const net::ServerRequest& request, const CommitHead
   const uint64_t connection = request.peer()->id();
   int64_t offset = header.commit_offset;
   if (within_queue || forwarded || deps_.clients.View(key.group, key.topic, connection).from_requester)
-    offset = deps_.offsets.fences().LimitCommit(key, offset, connection, request.holder());
+    offset = deps_.offsets.fences().LimitCommit(key, offset, connection);
   const Status committed = within_queue
                                ? deps_.offsets.CommitWithinQueue(key, offset, request.holder(), deps_.store)
                                : deps_.offsets.Commit(key, offset, request.holder());

@@ -163,7 +163,7 @@ void PullHandler::Handle(net::ServerRequest request) {
     return RespondWithReset(std::move(job), *reset);
   OffsetFences& fences = deps_.offsets.fences();
   if (commit) {
-    const int64_t offset = fences.LimitCommit(key, *commit, job.read.peer, job.request.holder());
+    const int64_t offset = fences.LimitCommit(key, *commit, job.read.peer);
     // The consumer sees the errors on its explicit commits.
     (void)deps_.offsets.CommitWithinQueue(key, offset, job.request.holder(), deps_.queues);
   }

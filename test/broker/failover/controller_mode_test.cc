@@ -195,6 +195,51 @@ TEST_F(ControllerModeTest, UncleanElection_FencesOffsetsAtTheNextMasterToo) {
   EXPECT_EQ(*Pull(Master(), 10).ext.Find("nextBeginOffset"), "5");
 }
 
+TEST_F(ControllerModeTest, UncleanElection_CrashBeforeTheFencesAreSaved_StillFences) {
+  sim::BrokerNode& behind = At(Slave().broker_address);
+  Send(Master(), 5);
+  Pull(Master(), 0);
+  Commit(5);
+  Kill(behind);
+  ASSERT_EQ(Send(Master(), 5), 5);
+  AllowUncleanElection();
+  for (auto& broker : brokers_) Kill(*broker);
+  behind.Start();
+  bool began_epoch = false;
+  behind.host().disk.SetObserver([&](const sim::SimDisk::Operation& operation) {
+    began_epoch |= operation.path.find("epochFileCheckpoint") != std::string::npos;
+  });
+  ASSERT_TRUE(
+      world_.scheduler.RunUntil(world_.scheduler.now() + Millis(20'000), [&] { return began_epoch; }));
+  behind.host().disk.SetObserver({});
+  Kill(behind);
+  behind.Start();
+  RunSeconds(5);
+  for (auto& broker : brokers_) broker->Start();
+  RunSeconds(5);
+  ASSERT_EQ(Send(behind, 10), 10);
+  EXPECT_EQ(*Pull(behind, 10).ext.Find("nextBeginOffset"), "5");
+}
+
+TEST_F(ControllerModeTest, RestoredReplicas_RestartBeforeTheElection_StillFence) {
+  Send(Master(), 5);
+  Pull(Master(), 0);
+  Commit(5);
+  KillAll();
+  for (auto& broker : brokers_) {
+    sim::SimEnv tool(world_.scheduler, world_.network, broker->host(), world_.log);
+    ASSERT_TRUE(tool.files().Remove(StrCat(sim::kBrokerRoot, "/orbitmq/boot")).ok());
+  }
+  for (auto& broker : brokers_) broker->Start();
+  RunSeconds(2);
+  KillAll();
+  controller_.Start();
+  for (auto& broker : brokers_) broker->Start();
+  RunSeconds(10);
+  ASSERT_EQ(Send(Master(), 10), 10);
+  EXPECT_EQ(*Pull(Master(), 10).ext.Find("nextBeginOffset"), "5");
+}
+
 TEST_F(ControllerModeTest, ControllerRestoredFromBackup_StillUpdatesTheInSyncSet) {
   backup_.CloneFrom(controller_.host().disk);
   sim::BrokerNode& slave = At(Slave().broker_address);

@@ -114,7 +114,14 @@ TEST_F(OffsetFenceTest, Slave_EnforcesItsMastersFence) {
 }
 
 TEST_F(OffsetFenceTest, Slave_SendsASlowConsumerToTheMasterToPassItsFence) {
-  CrashAndGrow();
+  Start();
+  SendTo(0, 20);
+  Pull();
+  Pull({.group = "Other"});
+  ASSERT_EQ(CommitOffset("T", 3).code, 0);
+  Run(seconds(11));
+  Crash(sim::SimEnv::Loss::kPower);
+  Start(Master());
   BrokerOptions options = Slave();
   options.slave_read_enable = true;
   options.access_message_in_memory_max_ratio = 0;
@@ -163,6 +170,75 @@ TEST_F(OffsetFenceTest, RestoredStoreOnAnUnwritableDisk_StartsWithFences) {
     broker_host_.disk.DenyCreate("/data/config/");
   });
   EXPECT_EQ(ResumesAt(15), 3);
+}
+
+TEST_F(OffsetFenceTest, KilledBeforeTheFencesAreSaved_SetsTheSameOnes) {
+  CrashAndGrow(sim::SimEnv::Loss::kPower, [this] { broker_host_.disk.DenyCreate("/data/config/"); });
+  Crash();
+  Start();
+  EXPECT_EQ(ResumesAt(15), 3);
+  EXPECT_EQ(ResumesAt(15, "broadcast"), 10);
+}
+
+TEST_F(OffsetFenceTest, FencesSavedLate_AreNotSetAgain) {
+  CrashAndGrow(sim::SimEnv::Loss::kPower, [this] { broker_host_.disk.DenyCreate("/data/config/"); });
+  Run(OffsetFences::kReturnPeriod);
+  Crash();
+  Start();
+  SendTo(0, 10);
+  Run(seconds(1));
+  EXPECT_EQ(ResumesAt(25, "broadcast"), 25);
+}
+
+TEST_F(OffsetFenceTest, FirstOffsetFromATool_KeepsTheQueuesFence) {
+  CrashAndGrow();
+  Pull({.group = "H", .offset = 15});
+  proto::Command commit = CommitRequest(2);
+  commit.ext.Set("consumerGroup", "H");
+  ASSERT_EQ(CallLeader(std::move(commit)).code, 0);
+  EXPECT_EQ(ResumesAt(15, "H"), 2);
+}
+
+TEST_F(OffsetFenceTest, FirstOffsetFromTheSlave_KeepsTheQueuesFence) {
+  StartBothInSync();
+  Pull({.group = "H"});
+  Run(seconds(11));
+  Crash(sim::SimEnv::Loss::kPower);
+  Run(seconds(3));
+  leader_ = kSlave;
+  CommitAsConsumer(2, "H");
+  leader_ = kMaster;
+  Start(Master());
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Eventually([&] { return SendAt(kMaster) == 0; }));
+  Run(seconds(1));
+  EXPECT_EQ(ResumesAt(15, "H"), 2);
+}
+
+TEST_F(OffsetFenceTest, ConnectionThatPassedAnEarlierFence_IsFencedAgain) {
+  StartBothInSync();
+  Run(seconds(11));
+  Crash(sim::SimEnv::Loss::kPower);
+  leader_ = kSlave;
+  auto consumer = NewCaller("consumer", "10.0.9.1");
+  for (const int64_t end : {10, 20}) {
+    Start(Master());
+    for (int i = 0; i < 10; ++i) ASSERT_TRUE(Eventually([&] { return SendAt(kMaster) == 0; }));
+    Run(seconds(20));
+    Crash(sim::SimEnv::Loss::kPower);
+    Run(seconds(3));
+    caller_.swap(consumer);
+    EXPECT_EQ(ResumesAt(end + 5), 3);
+    EXPECT_EQ(ResumesAt(3), 3);
+    caller_.swap(consumer);
+  }
+}
+
+TEST_F(OffsetFenceTest, DeletingTheInternalNames_KeepsTheFences) {
+  CrashAndGrow();
+  DeleteTopic("~");
+  caller_->Call(RequestCode::kDeleteSubscriptiongroup,
+                proto::DeleteSubscriptionGroupRequestHeader{std::string(OffsetFences::kQueueFences), true});
+  EXPECT_EQ(ResumesAt(15, "broadcast"), 10);
 }
 
 TEST_F(OffsetFenceTest, ApplicationThatInsists_IsServed) {
