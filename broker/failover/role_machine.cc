@@ -126,7 +126,7 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
 Status RoleMachine::FenceOffsets() {
   BootFile& boot = deps_.boot;
   boot.MarkReuse(deps_.store.watermarks().appended);
-  return deps_.offsets.Fence(deps_.store, *boot.reused_from(), [&boot] { (void)boot.Clear(); });
+  return deps_.offsets.Fence(deps_.store, *boot.reused_from(), [&boot] { return boot.Clear(); });
 }
 
 void RoleMachine::BecomeMaster() {

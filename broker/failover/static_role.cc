@@ -21,6 +21,11 @@ Status Rejected(std::string_view why, Reason reason) {
   return Status(StatusCode::kFailedPrecondition, why).WithReason(reason);
 }
 
+bool HasReplicated(const ReplicaDependencies& deps) {
+  return deps.env.files().Exists(
+      store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kReplicated));
+}
+
 }  // namespace
 
 StaticRole::StaticRole(ReplicaContext& context, PromotionTime& promotion_time)
@@ -49,10 +54,7 @@ StaticRole::StaticRole(ReplicaContext& context, PromotionTime& promotion_time)
         if (header.ok()) context_.replicas.MinIdChanged(*header);
       }));
   // A slave that is restarted as the master may not have caught up.
-  const std::string replicated =
-      store::PathOf(deps_.options.Get()->store_path_root_dir, store::StoreFile::kReplicated);
-  if (role_.state() != RoleState::kSlave && promotion_time_.since_ms() == 0 &&
-      deps_.env.files().Exists(replicated))
+  if (role_.state() != RoleState::kSlave && promotion_time_.since_ms() == 0 && HasReplicated(deps_))
     (void)deps_.boot.MarkLostTail();
   if (role_.state() == RoleState::kMaster) FenceOffsetsIfTailLost();
 }
@@ -227,8 +229,13 @@ void StaticRole::EnterRole(Completion<Done> ready) {
   }
   log_check_.ClearPendingDecision();
   promotion_time_.Clear();
-  // A promotion checks again whether this log is complete.
-  if (deps_.boot.may_lack_records()) deps_.disk.Post([&boot = deps_.boot] { (void)boot.Clear(); });
+  // A promotion checks again whether this log is complete, but a restart as the master only if it is a
+  // replica's.
+  if (deps_.boot.may_lack_records()) {
+    deps_.disk.Post([&deps = deps_] {
+      if (HasReplicated(deps)) (void)deps.boot.Clear();
+    });
+  }
   split_brain_.ClearOtherMaster();
   stepped_down_for_.clear();
   service_appender_.SetTarget(escape_route_);

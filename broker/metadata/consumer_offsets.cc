@@ -94,7 +94,7 @@ void ConsumerOffsets::MarkChanged(const OffsetKey& key) {
 
 void ConsumerOffsets::MarkSaved(uint64_t changes) {
   saved_change_count_.store(changes, std::memory_order_relaxed);
-  if (on_fences_saved_) std::exchange(on_fences_saved_, {})();
+  if (on_fences_saved_ && on_fences_saved_().ok()) on_fences_saved_ = {};
 }
 
 Status ConsumerOffsets::Commit(const OffsetKey& key, int64_t offset, Holder creator) {
@@ -272,7 +272,8 @@ Result<size_t> ConsumerOffsets::ClampToQueueEnds(store::QueueReader& queues) {
   return clamped;
 }
 
-Status ConsumerOffsets::Fence(store::MessageStore& store, LogOffset reused_from, Task on_saved) {
+Status ConsumerOffsets::Fence(store::MessageStore& store, LogOffset reused_from,
+                              std::function<Status()> on_saved) {
   fences_.Set(store, reused_from);
   on_fences_saved_ = std::move(on_saved);
   change_count_.fetch_add(1, std::memory_order_relaxed);

@@ -115,9 +115,9 @@ class ConsumerOffsets final : public ReplicatedTable {
   // Lowers and logs every offset that is past the end of its queue, and saves the table if the file differs.
   // Returns the number of offsets lowered. Called through ClampProgressToLog.
   Result<size_t> ClampToQueueEnds(store::QueueReader& queues);
-  // Sets the fences and saves the table. After an error, they are in effect, and a later Flush calls
-  // `on_saved`. Blocks: call it on the disk executor, or during startup.
-  Status Fence(store::MessageStore& store, LogOffset reused_from, Task on_saved);
+  // Sets the fences and saves the table. After an error, they are in effect and saved later. Each save
+  // calls `on_saved` until that succeeds. Blocks: call it on the disk executor, or during startup.
+  Status Fence(store::MessageStore& store, LogOffset reused_from, std::function<Status()> on_saved);
   OffsetFences& fences() { return fences_; }
 
   void RemoveGroup(std::string_view group);
@@ -221,7 +221,7 @@ class ConsumerOffsets final : public ReplicatedTable {
   std::atomic<int64_t> state_version_{0};
   std::atomic<size_t> unchecked_resets_{0};  // Added since kDeletedQueueResetsMax was enforced.
   std::atomic<bool> follower_{false};
-  Task on_fences_saved_;  // Owned by the disk executor.
+  std::function<Status()> on_fences_saved_;  // Owned by the disk executor.
   Task on_admin_change_ = [] {};
   std::function<void(const OffsetKey&)> on_commit_;
   std::function<bool(RequestedChange&)> intercept_;

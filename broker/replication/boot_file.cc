@@ -20,6 +20,7 @@ constexpr LogOffset kNoReuseYet{INT64_MAX};
 BootFile::BootFile(Env& env, const BrokerOptions& options)
     : env_(env),
       path_(store::PathOf(options.store_path_root_dir, store::StoreFile::kBootId)),
+      marker_prefix_(store::PathOf(options.store_path_root_dir, store::StoreFile::kReuseMarkers)),
       contents_(options.flush_disk_type == store::FlushMode::kSync ? kAllSynced : env.identity().boot_id),
       elected_(options.enable_controller_mode),
       unknown_(options.accept_missing) {}
@@ -46,11 +47,11 @@ Status BootFile::LoadMarkers() {
   const std::string directory = DirectoryOf(path_);
   const auto entries = env_.files().List(directory);
   if (!entries.ok()) return entries.status().code() == StatusCode::kNotFound ? Status() : entries.status();
-  const std::string prefix = StrCat(path_, "-");
   for (const DirEntry& entry : *entries) {
     const std::string path = StrCat(directory, "/", entry.name);
-    if (!path.starts_with(prefix)) continue;
-    if (const auto from = ParseInt<int64_t>(path.substr(prefix.size()))) markers_.insert(LogOffset{*from});
+    if (!path.starts_with(marker_prefix_)) continue;
+    if (const auto from = ParseInt<int64_t>(path.substr(marker_prefix_.size())))
+      markers_.insert(LogOffset{*from});
   }
   if (!markers_.empty()) unknown_.store(true);
   return {};
@@ -63,7 +64,7 @@ void BootFile::MarkReuse(LogOffset from) {
   unknown_.store(true);
   FileSystem& files = env_.files();
   Status saved = CreateDirectoriesDurably(files, DirectoryOf(path_));
-  if (saved.ok()) saved = files.Open(StrCat(path_, "-", from.value), OpenMode::kCreate).status();
+  if (saved.ok()) saved = files.Open(StrCat(marker_prefix_, from.value), OpenMode::kCreate).status();
   if (saved.ok()) saved = files.SyncDirectory(DirectoryOf(path_));
   if (!saved.ok()) env_.log().Error("cannot record that offsets need fences", {{"error", saved.ToString()}});
 }
@@ -76,7 +77,7 @@ std::optional<LogOffset> BootFile::reused_from() const {
 Status BootFile::RemoveMarkers() {
   if (markers_.empty()) return {};
   for (const LogOffset from : markers_) {
-    const Status removed = env_.files().Remove(StrCat(path_, "-", from.value));
+    const Status removed = env_.files().Remove(StrCat(marker_prefix_, from.value));
     if (!removed.ok() && removed.code() != StatusCode::kNotFound) return removed;
   }
   markers_.clear();

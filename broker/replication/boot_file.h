@@ -48,6 +48,7 @@ class BootFile final {
 
   Env& env_;
   const std::string path_;
+  const std::string marker_prefix_;
   const std::string contents_;  // While no records are missing.
   const bool elected_;
   std::atomic<bool> lost_tail_{false};

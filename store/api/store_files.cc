@@ -61,8 +61,9 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kPurgedTopics, "orbitmq/purged_topics", kKeep, kUnchanged, kReplace, kNone},
     {kConfirmedOffset, "orbitmq/confirmed", kKeep, kBeforeLog, kReplace, kNone},
     {kLostBelow, "orbitmq/lost_below", kKeep, kBeforeLog, kReplace, kNone},
+    {kReuseMarkers, "orbitmq/reuse-*", kKeep, kBeforeLog, kReplace, kNone},
     // These make claims about a process or its role that a restored copy cannot make.
-    {kBootId, "orbitmq/boot*", kKeep, kOmit, kReplace, kNone},
+    {kBootId, "orbitmq/boot", kKeep, kOmit, kReplace, kNone},
     {kLeaderClaim, "orbitmq/leader_claim", kKeep, kOmit, kReplace, kNone},
     {kRunId, "orbitmq/run_id", kKeep, kOmitButWatch, kReplace, kNone},
     {kUndecidedLog, "orbitmq/undecided_log", kKeep, kOmit, kReplace, kNone},

@@ -52,6 +52,7 @@ enum class StoreFile : uint8_t {
   kPurgedTopics,
   kConfirmedOffset,
   kLostBelow,
+  kReuseMarkers,
   kBootId,
   kLeaderClaim,
   kRunId,

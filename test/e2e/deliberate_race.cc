@@ -7,8 +7,8 @@ namespace {
 
 volatile int unguarded = 0;
 
-// ThreadSanitizer updates its shadow memory without locks, so it can miss two simultaneous writes. The relaxed
-// flag separates them in time without synchronizing them.
+// ThreadSanitizer updates its shadow memory without locks, so it can miss two simultaneous writes. The
+// relaxed flag separates them in time without synchronizing them.
 [[gnu::constructor]] void Race() {
   std::atomic<bool> written{false};
   std::thread other([&written] {

@@ -281,7 +281,12 @@ Status BackupRun::CopyServiceState() {
     if (now && BelongsInBackup(path)) paths.insert(std::move(path));
   }
   for (const std::string& path : paths) {
-    if (Status s = CopyReplacedFile(path); !s.ok()) return s;
+    // The broker may remove a marker now, although the offsets were copied without their fences.
+    if (path.starts_with(KeyOf(store::StoreFile::kReuseMarkers))) {
+      manifest_.files[path] = {};
+    } else if (Status s = CopyReplacedFile(path); !s.ok()) {
+      return s;
+    }
   }
   return {};
 }

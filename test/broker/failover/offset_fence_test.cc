@@ -180,6 +180,19 @@ TEST_F(OffsetFenceTest, KilledBeforeTheFencesAreSaved_SetsTheSameOnes) {
   EXPECT_EQ(ResumesAt(15, "broadcast"), 10);
 }
 
+TEST_F(OffsetFenceTest, StartedAsASlaveInBetween_SetsFences) {
+  CrashAndGrow(sim::SimEnv::Loss::kPower, [this] {
+    BrokerOptions options = Options();
+    options.broker_role = BrokerRole::kSlave;
+    options.broker_id = 1;
+    ASSERT_TRUE(TryStart(options).ok());
+    Run(seconds(5));
+    Crash();
+    StartProcess();
+  });
+  EXPECT_EQ(ResumesAt(15), 3);
+}
+
 TEST_F(OffsetFenceTest, FencesSavedLate_AreNotSetAgain) {
   CrashAndGrow(sim::SimEnv::Loss::kPower, [this] { broker_host_.disk.DenyCreate("/data/config/"); });
   Run(OffsetFences::kReturnPeriod);

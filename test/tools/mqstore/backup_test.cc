@@ -180,6 +180,14 @@ TEST_F(BackupTest, StoreOfAnotherReplicaGroup_IsRejected) {
   EXPECT_EQ(result.status().code(), StatusCode::kInvalidArgument);
 }
 
+TEST_F(BackupTest, FencesAreNotSavedYet_MarkerIsRestored) {
+  Checkpoint();
+  std::ofstream(source_ + "/orbitmq/reuse-100").close();
+  BackUp();
+  ASSERT_TRUE(Restore().ok());
+  EXPECT_TRUE(env_->files().Exists(target_ + "/orbitmq/reuse-100"));
+}
+
 TEST_F(BackupTest, FileChangedWithSameSizeAndTime_IsStoredAgain) {
   Checkpoint();
   const std::string path = source_ + "/orbitmq/unknown_state";
