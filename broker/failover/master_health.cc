@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::broker {
@@ -19,6 +20,7 @@ constexpr Duration kTooFewReplicasMax = std::chrono::seconds(2);
 constexpr Duration kRequestThreadsHangTimeout = std::chrono::seconds(10);
 // Equal disks fill together. The slaves report first, so that the role does not move to one of those.
 constexpr Duration kLacksUnarchivedMax = std::chrono::seconds(4);
+constexpr Duration kDiskFullMax = std::chrono::milliseconds(1500);  // Disks are checked every second.
 constexpr Duration kUnfitHoldTime = std::chrono::seconds(30);
 
 }  // namespace
@@ -40,7 +42,12 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
   }
   if (!sample.too_few_replicas) enough_replicas_at_ = sample.time;
   if (!sample.lacks_unarchived) had_unarchived_at_ = sample.time;
-  if (!sample.writable.ok()) return StrCat("the store is not writable: ", sample.writable.text());
+  const bool full = sample.writable.reason() == Reason::kDiskFull;
+  if (full && std::exchange(full_until_, sample.time + kUnfitHoldTime) <= sample.time)
+    full_since_ = sample.time;
+  const bool awaits_slaves = full && sample.is_master && sample.time - full_since_ < kDiskFullMax;
+  if (!sample.writable.ok() && !awaits_slaves)
+    return StrCat("the store is not writable: ", sample.writable.text());
   if (sample.time - sample.request_threads_alive_at > kRequestThreadsHangTimeout)
     return "the request threads are hanging";
   if (sample.time < unfit_until_) return unfit_reason_;

@@ -39,6 +39,8 @@ class MasterHealth final {
   Duration stall_time_{0};
   MonoTime enough_replicas_at_;
   MonoTime had_unarchived_at_;
+  MonoTime full_since_;
+  MonoTime full_until_;  // Bridges the moments in which the store tries a full disk again.
   // A broker that has handed over cannot detect whether the cause persists. It stays unfit for a while, so
   // that brokers with the same problem do not keep passing the role back and forth.
   std::string unfit_reason_;

@@ -338,7 +338,7 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
   // The operator prefers rejected sends to a loss, and the archive does not replace pending messages.
   if (!deps_.options.delete_unexpired && !IsExpired(*oldest)) {
     if (kept_log_throttle_.Allows(deps_.clock)) {
-      deps_.log.Error("the disk is too full to move the pending messages of an old log file; free some space",
+      deps_.log.Error("the disk is full, but the oldest log file may have pending messages; free some space",
                       {{"file", oldest->path()}, {"disk", DescribeSpace()}});
     }
     return false;

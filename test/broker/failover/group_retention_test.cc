@@ -121,6 +121,17 @@ TEST_F(GroupRetentionTest, SlaveDeletedHeldSegments_TheCompleteSlaveIsElected) {
   EXPECT_EQ(QueueStart(Master()), 0);
 }
 
+TEST_F(GroupRetentionTest, DisksFillTogether_MasterKeepsItsRole) {
+  const auto epoch = GroupState().master_epoch;
+  Master().host().disk.OccupyPercent(95);
+  ASSERT_TRUE(world_.scheduler.RunUntil(world_.scheduler.now() + Millis(2000),
+                                        [&] { return world_.log.Has("writes are rejected"); }));
+  world_.scheduler.RunUntil(world_.scheduler.now() + Millis(200));
+  for (auto& broker : brokers_) broker->host().disk.OccupyPercent(95);
+  RunSeconds(5);
+  EXPECT_EQ(GroupState().master_epoch, epoch);
+}
+
 TEST_F(GroupRetentionTest, FullDisks_SlavesStoreWhatTheMasterAccepts_AndConsumersContinue) {
   sim::BrokerNode& master = Master();
   ASSERT_EQ(Send(master, 1), 1);

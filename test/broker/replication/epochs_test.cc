@@ -410,6 +410,17 @@ TEST_F(MasterHealthTest, TooFewReplicasFullDiskOrHang_IsUnhealthyUntilResolved) 
   EXPECT_EQ(After(1), "");
 }
 
+TEST_F(MasterHealthTest, FullDisk_MasterReportsItAfterItsSlaves_EvenIfTheStoreRetries) {
+  const Status full = Status(StatusCode::kResourceExhausted, "full").WithReason(Reason::kDiskFull);
+  sample_.is_master = true;
+  sample_.writable = full;
+  EXPECT_EQ(After(14), "");
+  sample_.writable = {};
+  EXPECT_EQ(After(1), "");
+  sample_.writable = full;
+  EXPECT_NE(After(1), "");
+}
+
 // The store belongs to broker 2 and has two epochs.
 class ElectionFilesTest : public testing::Test {
  protected:
