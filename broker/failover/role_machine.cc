@@ -113,7 +113,8 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
   // The replay may have raised offsets, and replication ran until the store changed its role.
   const Result<Done> clamped_again = co_await RunOn(deps_.disk, [&] {
     const Status status = clamp_progress();
-    return deps_.boot.reused_from() ? CombineStatuses(status, FenceOffsets()) : status;
+    const bool fences_due = steps.may_lack_messages || deps_.boot.reused_from();
+    return fences_due ? CombineStatuses(status, FenceOffsets()) : status;
   });
   // Continue despite an error: redelivering some messages is better than having no master.
   if (const Status status = updated.ok() ? clamped_again.status() : updated.status(); !status.ok()) {
