@@ -7,10 +7,12 @@ usage: cpp_client_peer.py CASE NAMESRV TOPIC
 import os
 import queue
 import sys
+import time
 
-from rocketmq import client, ffi
+from rocketmq import client, exceptions, ffi
 
 WAIT_SECONDS = 60
+CONNECT_SECONDS = 5
 case, namesrv, topic = sys.argv[1:]
 # The binding frees a client and its callbacks without a shutdown, so all stay alive until the exit.
 clients = []
@@ -30,8 +32,20 @@ def message(body, tag='paid'):
     return result
 
 
+def once_connected(send, *arguments):
+    """While its heartbeat thread is connecting to a broker, the client fails sends instead of waiting."""
+    deadline = time.monotonic() + CONNECT_SECONDS
+    while True:
+        try:
+            return send(*arguments)
+        except exceptions.ProducerException as error:
+            if 'No route info' not in str(error) or time.monotonic() > deadline:
+                raise
+        time.sleep(0.05)
+
+
 def send_to(number, body):
-    producer.send_orderly(message(body), 0, 0, lambda count, *_: number % count)
+    once_connected(producer.send_orderly, message(body), 0, 0, lambda count, *_: number % count)
 
 
 class Consumer(client.PushConsumer):
@@ -56,7 +70,7 @@ class Consumer(client.PushConsumer):
 
 def sends():
     large = 'compressed ' * 1000
-    producer.send_sync(message('filtered', 'other'))
+    once_connected(producer.send_sync, message('filtered', 'other'))
     assert producer.send_sync(message(large)).status == client.SendStatus.OK
     producer.send_oneway(message('one-way'))
     producer.send_batch([message('batch 1'), message('batch 2')])
@@ -68,7 +82,7 @@ def sends():
 
 
 def retry():
-    producer.send_sync(message('again'))
+    once_connected(producer.send_sync, message('again'))
     assert Consumer().take(2) == ['again', 'again']
 
 
@@ -80,7 +94,7 @@ def orderly():
 
 
 def pull():
-    producer.send_sync(message('filtered', 'other'))
+    once_connected(producer.send_sync, message('filtered', 'other'))
     sent = producer.send_sync(message('body'))
     consumer = started(client.PullConsumer(topic))
     found = []
