@@ -37,7 +37,7 @@ bool HasMessageBelow(store::MessageStore& store, const QueueKey& queue, int64_t 
 //   2. the records that prove this are flushed and, in controller mode, confirmed by the in-sync replicas,
 //      and
 //   3. on a master without a controller, the in-sync slaves have those records too, or 30 s have passed.
-// The store stops waiting if its disk reserve is exhausted; see MessageStore::AddDeletionListener.
+// The store may stop waiting if its disk reserve is exhausted; see MessageStore::AddDeletionListener.
 //
 // Threads: construct it on any thread; it then runs on `executor`. Stop the executor before destroying it.
 class RetentionHold final {

@@ -385,8 +385,8 @@ class MessageStore : public LogAppender, public QueueReader {
   virtual void SetRetentionRules(RetentionRules rules) = 0;
   // Notifies `listener` before a segment is deleted for age or lack of space. The segment is kept until every
   // listener has released it, so that its pending messages can be re-appended first. Those appends may use
-  // the disk reserve (DiskBudget). If the reserve is exhausted too, the store stops waiting, because it could
-  // otherwise never accept another write; the pending messages are then lost and a warning names the file.
+  // the disk reserve (DiskBudget). If the reserve is exhausted too, the store stops waiting, unless
+  // StoreOptions::delete_unexpired is off; the pending messages are then lost and a warning names the file.
   // Threads: any. Register right after Open, because only later deletions are reported. The listener is
   // called on a store executor and must not block.
   virtual void AddDeletionListener(DeletionListener listener) = 0;

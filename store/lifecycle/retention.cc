@@ -335,11 +335,14 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
   if (pending_releases_ == 0) return true;
   // A corrupt message keeps the services from copying the intact ones, which a repair can still save.
   if (!reserve_exhausted_ || deps_.has_read_failure()) return false;
-  // The operator prefers rejected sends to a loss, and the archive does not replace pending messages.
-  if (!deps_.options.delete_unexpired && !IsExpired(*oldest)) {
+  // The operator prefers rejected sends to a loss. Pending messages outlive their segment's retention time,
+  // and the archive does not replace them.
+  if (!deps_.options.delete_unexpired) {
     if (kept_log_throttle_.Allows(deps_.clock)) {
-      deps_.log.Error("the disk is full, but the oldest log file may have pending messages; free some space",
-                      {{"file", oldest->path()}, {"disk", DescribeSpace()}});
+      deps_.log.Error(
+          "the disk is full, but the oldest log file may have pending messages; add disk space, or "
+          "restart with cleanFileForciblyEnable=true to accept the loss of the oldest messages",
+          {{"file", oldest->path()}, {"disk", DescribeSpace()}});
     }
     return false;
   }

@@ -40,8 +40,7 @@ namespace orbitmq::store {
 //
 // With tiered storage, only the deletion above disk_ratio_force removes a segment before its upload. Archived
 // segments are deleted above that ratio even if delete_unexpired is off, unless light queues need them.
-// With delete_unexpired off, even an exhausted reserve does not override the listeners of an unexpired
-// segment.
+// With delete_unexpired off, even an exhausted reserve does not override the listeners.
 //
 // Threads: the disk executor. A deletion delays appends only if they need the next segment, which the same
 // executor creates.

@@ -84,7 +84,7 @@ TEST_P(RetentionHoldTest, Slave_DiskIsFull_KeepsTheSegmentUntilItsReserveIsExhau
   EXPECT_TRUE(Eventually([&] { return !HasFirstSegment(kSlave); }));
 }
 
-TEST_P(RetentionHoldTest, Slave_NoForcedDeletion_KeepsAnUnexpiredSegmentOnAFullDisk) {
+TEST_P(RetentionHoldTest, Slave_NoForcedDeletion_KeepsTheSegmentOnAFullDisk) {
   BrokerOptions options = Small(Slave());
   options.clean_file_forcibly_enable = false;
   options.retention_bytes = 1;
@@ -96,6 +96,9 @@ TEST_P(RetentionHoldTest, Slave_NoForcedDeletion_KeepsAnUnexpiredSegmentOnAFullD
   slave_host_.disk.OccupyPercent(100);
   Run(seconds(15));
   EXPECT_TRUE(HasFirstSegment(kSlave));
+  ExpireFirstSegment(kSlave);
+  Run(seconds(15));
+  EXPECT_TRUE(HasFirstSegment(kSlave)) << "a pending message outlives fileReservedTime";
   slave_host_.disk.OccupyPercent(0);
   ExpireFirstSegment(kMaster);
   EXPECT_TRUE(Eventually([&] { return !HasFirstSegment(kSlave); }));

@@ -408,6 +408,24 @@ TEST_F(RetentionTest, BeforeDeletion_DiskIsFull_DeletesWithoutWaitingForListener
   EXPECT_TRUE(Logged("WARN deleting a log file that still has pending messages"));
 }
 
+TEST_F(RetentionTest, BeforeDeletion_DiskIsFullAndForcedDeletionOff_WaitsForListeners) {
+  options.delete_unexpired = false;
+  options.retention = std::chrono::hours(1);
+  Open();
+  std::vector<ExpiringSegment> announced;
+  store().AddDeletionListener([&announced](ExpiringSegment file) { announced.push_back(std::move(file)); });
+  WriteSegments(3);
+  RunFor(seconds(20));
+  disk().SetSpaceLimit(disk().UsedBytes());
+  RunFor(std::chrono::hours(2));
+  EXPECT_EQ(store().watermarks().min.value, 0);
+  EXPECT_TRUE(Logged("cleanFileForciblyEnable=true"));
+  ASSERT_EQ(announced.size(), 1u);
+  announced[0].release();
+  RunFor(seconds(2));
+  EXPECT_EQ(store().watermarks().min.value, options.segment_bytes);
+}
+
 TEST_F(RetentionTest, BeforeDeletion_DiskIsFullAndAMessageIsCorrupt_WaitsForTheRepair) {
   Open();
   store().AddDeletionListener([](const ExpiringSegment&) {});
