@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/metadata/offset_encoding.h"
 
-#include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/json/json.h"
 #include "store/queue/light_queues.h"
@@ -78,9 +77,6 @@ std::string EncodeOffsets(const OffsetTable& table, const proto::DataVersion& ve
   constexpr std::string_view kEmptyTable = "{}";
   const size_t table_at = json.find(StrCat(kMember, kEmptyTable)) + kMember.size();
   json.replace(table_at, kEmptyTable.size(), large_table.Take());
-  // A file that is too large to load would cost all offsets.
-  if (with_fences && json.size() > limits::kOffsetsFileBytesMax)
-    return EncodeOffsets(table, version, style, false);
   return json;
 }
 

@@ -13,6 +13,8 @@ inline constexpr size_t kControllersMax = 7;          // Maximum size of a contr
 // Size limits for files that are read into memory in full. A larger file is an error.
 inline constexpr uint64_t kConfigFileBytesMax = uint64_t{1} << 20;
 inline constexpr uint64_t kTableFileBytesMax = uint64_t{256} << 20;  // config/*.json.
-inline constexpr uint64_t kOffsetsFileBytesMax = uint64_t{4} << 30;  // Except config/consumerOffset.json.
+// Except config/consumerOffset.json. It must fit the highest maxConsumerOffsets: 20 million entries of about
+// 100 bytes, in up to four tables.
+inline constexpr uint64_t kOffsetsFileBytesMax = uint64_t{16} << 30;
 
 }  // namespace orbitmq::limits
