@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/replication/boot_file.h"
 
+#include <algorithm>
+
 #include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/env/file_system.h"
@@ -59,7 +61,8 @@ Status BootFile::LoadMarkers() {
 
 // The offset is in the name, because an empty file needs no space.
 void BootFile::MarkReuse(LogOffset from) {
-  if (!markers_.empty() && *markers_.begin() <= from) return;
+  // Create a known marker again, because the earlier attempt may have failed.
+  if (!markers_.empty()) from = std::min(from, *markers_.begin());
   markers_.insert(from);
   unknown_.store(true);
   FileSystem& files = env_.files();

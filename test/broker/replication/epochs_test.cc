@@ -467,6 +467,17 @@ TEST_F(ElectionFilesTest, DiskIsFull_StartsAndAssumesPowerLossNextTime) {
   EXPECT_TRUE(boot.lost_tail());
 }
 
+TEST_F(ElectionFilesTest, ReuseMarker_CannotBeCreated_IsRetriedWithTheLowestOffset) {
+  BootFile boot(env_, options_);
+  host_.disk.DenyCreate("/");
+  boot.MarkReuse(LogOffset{100});
+  host_.disk.DenyCreate({});
+  boot.MarkReuse(LogOffset{200});
+  BootFile restarted(env_, options_);
+  ASSERT_TRUE(restarted.Load(false).ok());
+  EXPECT_EQ(restarted.reused_from(), LogOffset{100});
+}
+
 TEST_F(ElectionFilesTest, PowerLoss_AtAnyStepOfASave_LeavesTheIdAndAHistory) {
   EXPECT_EQ(*ReadWholeFile(env_.files(), "/s/brokerIdentity", 99), "c#b#2");
   const auto files = *ElectionFiles::Load(env_, options_);
