@@ -2,6 +2,7 @@
 #include "broker/metadata/offset_fences.h"
 
 #include <algorithm>
+#include <map>
 
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
@@ -30,25 +31,30 @@ bool CanBeFenced(std::string_view group, std::string_view topic) {
 
 void OffsetFences::Set(store::MessageStore& store, LogOffset reused_from) {
   const bool has_grown = store.watermarks().appended > reused_from;
-  const auto end_of = [&](const QueueKey& queue) {
+  const auto find_end = [&](const QueueKey& queue) {
     const store::OffsetRange range = store.Range(queue).value_or(store::OffsetRange{});
     if (!has_grown) return range.max.value;
     const Result<QueueOffset> reused = store.FirstOffsetFrom(queue, reused_from);
     return reused.ok() && reused_from >= store.watermarks().min ? reused->value : range.min.value;
   };
+  // A search reads the disk, so it must not run under the table's lock.
+  std::map<QueueKey, int64_t> ends;
+  for (const QueueKey& key : store.Queues()) {
+    if (!IsLiteQueue(key.topic)) ends.emplace(key, find_end(key));
+  }
   used_.store(true);
   table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
     if (!CanBeFenced(group, topic)) return;
     for (QueuePosition& queue : positions.queues) {
       if (!queue.committed) continue;
-      queue.fence = std::min(end_of({std::string(topic), queue.id}), queue.fence.get().value_or(INT64_MAX));
+      const auto end = ends.find({std::string(topic), queue.id});
+      queue.fence = std::min(end == ends.end() ? 0 : end->second, queue.fence.get().value_or(INT64_MAX));
       queue.fence_end_s = 0;
     }
   });
   const bool keeps_lower = InReturnPeriod();
-  for (const QueueKey& key : store.Queues()) {
-    if (IsLiteQueue(key.topic)) continue;
-    table_.ForceUpdate({kQueueFences, key.topic, key.queue_id}, [&, end = end_of(key)](QueuePosition& queue) {
+  for (const auto& [key, queue_end] : ends) {
+    table_.ForceUpdate({kQueueFences, key.topic, key.queue_id}, [&, end = queue_end](QueuePosition& queue) {
       queue.fence = keeps_lower ? std::min(end, queue.fence.get().value_or(0)) : end;
     });
   }
