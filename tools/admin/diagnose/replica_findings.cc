@@ -79,7 +79,8 @@ void ExamineIsolation(const BrokerSnapshot& broker, FindingList& findings) {
   findings.push_back(
       {Severity::kError, LocationOf(broker),
        "isolated: it is out of touch with its replica group, and rejects clients",
-       "start the controllers or the other replicas, or repair the network; it then resumes by itself"});
+       "start the controllers or the other replicas, free space if the elected master's disk is full, or "
+       "repair the network; it then resumes by itself"});
 }
 
 // Reports a slave that truncated its log, or that has diverged from its master.
