@@ -96,9 +96,18 @@ void ExamineNameServers(const ClusterSnapshot& snapshot, FindingList& findings) 
   }
 }
 
+bool DeletesByForce(const BrokerSnapshot& broker) {
+  return Trim(ValueOf(broker.config, "cleanFileForciblyEnable")) != "false";
+}
+
 std::string_view DiskSpaceRemedy(const BrokerSnapshot& broker) {
   if (UploadsAreOverdue(broker))
     return "restore the uploads to tiered storage (see mqadmin archive), or add disk space";
+  if (!DeletesByForce(broker)) {
+    return "free or add disk space, or lower fileReservedTime; segments with pending messages, such as "
+           "timers, "
+           "stay until there is space for two more segments and a slave's replication lag";
+  }
   return "free disk space, lower fileReservedTime, or move the store to a larger disk";
 }
 
@@ -131,15 +140,16 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
   const std::string remedy(DiskSpaceRemedy(broker));
   if (ValueOf(broker.runtime, "storeWritable") == "false") {
     const std::string rejection = ValueOf(broker.runtime, "storeWriteRejection");
-    Error(findings, LocationOf(broker), StrCat("rejecting writes: ", Printable(rejection)),
+    Error(findings, LocationOf(broker), StrCat("rejecting writes: ", Printable(rejection, 512)),
           std::string(RemedyOf(broker, ParseReason(ValueOf(broker.runtime, "storeWriteRejectionReason")))));
   } else if (fullest >= kDiskError) {
     Error(findings, LocationOf(broker), StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%"), remedy);
   } else if (fullest >= kDiskWarning) {
-    Warning(
-        findings, LocationOf(broker),
-        StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%; segments are deleted before they expire"),
-        remedy);
+    Warning(findings, LocationOf(broker),
+            StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%; ",
+                   DeletesByForce(broker) ? "segments are deleted before they expire"
+                                          : "sends will be rejected if it keeps growing"),
+            remedy);
   }
 }
 

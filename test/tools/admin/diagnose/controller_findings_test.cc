@@ -201,6 +201,16 @@ TEST(ControllerFindings, IsolatedBroker_IsAnError) {
   EXPECT_TRUE(findings[0].what.starts_with("isolated")) << findings[0].what;
 }
 
+TEST(ControllerFindings, NearlyFullReplicaWithoutForcedDeletion_PredictsNoLoss) {
+  ClusterSnapshot snapshot = ElectedCluster();
+  snapshot.brokers[0].runtime["commitLogDiskRatio"] = "0.88";
+  snapshot.brokers[0].config["cleanFileForciblyEnable"] = "false";
+  const auto findings = ExamineCluster(snapshot);
+  ASSERT_EQ(findings.size(), 1u);
+  EXPECT_EQ(findings[0].what, "disk usage is 88%; sends will be rejected if it keeps growing");
+  EXPECT_NE(findings[0].remedy.find("pending messages"), std::string::npos);
+}
+
 TEST(ControllerFindings, ControllerModeDisabled_ControllerStateIsIgnored) {
   ClusterSnapshot snapshot = ElectedCluster();
   LoseSlave(snapshot);
