@@ -230,10 +230,10 @@ void StaticRole::EnterRole(Completion<Done> ready) {
   log_check_.ClearPendingDecision();
   promotion_time_.Clear();
   // A promotion checks again whether this log is complete, but a restart as the master only if it is a
-  // replica's.
+  // replica's. Neither can find out where the fences belong that were set but not saved.
   if (deps_.boot.may_lack_records()) {
     deps_.disk.Post([&deps = deps_] {
-      if (HasReplicated(deps)) (void)deps.boot.Clear();
+      if (HasReplicated(deps) && !deps.boot.reused_from()) (void)deps.boot.Clear();
     });
   }
   split_brain_.ClearOtherMaster();

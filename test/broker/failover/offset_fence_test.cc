@@ -193,6 +193,21 @@ TEST_F(OffsetFenceTest, StartedAsASlaveInBetween_SetsFences) {
   EXPECT_EQ(ResumesAt(15), 3);
 }
 
+TEST_F(OffsetFenceTest, ReplicaStartedAsASlaveBeforeTheFencesAreSaved_SetsTheSameOnes) {
+  CrashAndGrow(sim::SimEnv::Loss::kPower, [this] { broker_host_.disk.DenyCreate("/data/config/"); });
+  ASSERT_TRUE(broker_env_->files().Open("/data/orbitmq/replicated", OpenMode::kCreate).ok());
+  Crash();
+  BrokerOptions options = Options();
+  options.broker_role = BrokerRole::kSlave;
+  options.broker_id = 1;
+  Start(options);
+  Run(seconds(5));
+  Crash();
+  Start();
+  Run(seconds(1));
+  EXPECT_EQ(ResumesAt(15), 3);
+}
+
 TEST_F(OffsetFenceTest, FencesSavedLate_AreNotSetAgain) {
   CrashAndGrow(sim::SimEnv::Loss::kPower, [this] { broker_host_.disk.DenyCreate("/data/config/"); });
   Run(OffsetFences::kReturnPeriod);
