@@ -95,6 +95,7 @@ class OpenTransactions:
     def check_delivered(self, broker):
         """Checks that consumers see each committed message exactly once."""
         with broker.connect() as connection:
+            wire.await_dispatch(connection)
             keys = [record['properties']['UNIQ_KEY'] for record in read(connection, TOPIC)]
         times = collections.Counter(keys)
         check(set(times) == self._committed, 'the delivered messages differ from the committed ones',

@@ -106,10 +106,9 @@ class Load:
     def finish(self):
         """Stops the senders, and checks that every acknowledged message is stored and was consumed."""
         stop_senders(self.senders, self.journals)
-        full_scan = Scan(TOPIC)
-        full_scan.update(self.masters)
-        assert_none(lost([*self.journals.acked.items(), *self.journals.degraded], full_scan))
-        assert_none(duplicated(full_scan.found, self.journals, full_scan))
+        self.scan = Scan(TOPIC)  # From the start of the queues.
+        self._scan_until_found([*self.journals.acked.items(), *self.journals.degraded])
+        assert_none(duplicated(self.scan.found, self.journals, self.scan))
         receive_all(self.receiver, self.journals.acked, 3 * TIMEOUT)
         by_broker = {broker: sum(position[0] == broker for position in self.journals.acked.values())
                      for broker in self.masters}

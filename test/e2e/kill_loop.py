@@ -22,7 +22,7 @@ import time
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from harness import Report, Sandbox
+from harness import Report, Sandbox, wire
 from journals import Journals, Scan, assert_none, duplicated, lost, stop_senders
 
 TOPIC = "killed"
@@ -94,6 +94,8 @@ class Loop:
         """Checks that every acknowledged message is stored, and that every stored message was sent."""
         self.journals.catch_up()
         acked, self.journals.fresh = self.journals.fresh, []
+        with wire.Connection(f"127.0.0.1:{self.port}") as connection:
+            wire.await_dispatch(connection)
         self.scan.update({"e2e": f"127.0.0.1:{self.port}"})
         assert_none(lost(acked, self.scan))
         self.journals.catch_up()

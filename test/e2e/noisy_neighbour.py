@@ -181,7 +181,11 @@ def transactions_are_left_open(site):
     with site.neighbour("maxOpenTransactions=5000", memory_mib=60):
         noisy = site.connect()
         assert codes(noisy.pipeline((half(n, f"{n:030000}") for n in range(5000)), 50)) == {13: 5000}
-        assert 4500 <= codes(noisy.pipeline((half(n, f"{n:0255}") for n in range(6000)), 100))[0] <= 4600
+        accepted = 0
+        for first in range(0, 6000, 50):
+            accepted += codes(noisy.pipeline(half(n, f"{n:0255}") for n in range(first, first + 50)))[0]
+            wire.await_dispatch(noisy)  # A transaction counts from then on.
+        assert 4500 <= accepted <= 4600, accepted
         succeeded(site.connect().call(*half(-1, "newcomer")))
         site.expect_reported("open_transactions", "maxOpenTransactions", "127.0.0.1:")
 

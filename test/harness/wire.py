@@ -13,7 +13,7 @@ import struct
 import time
 import zlib
 
-from .waiting import TIMEOUT, attempts
+from .waiting import TIMEOUT, attempts, until
 
 JSON, BINARY = 0, 1
 LANGUAGES = {'JAVA': 0, 'CPP': 1, 'DOTNET': 2, 'PYTHON': 3}
@@ -291,6 +291,17 @@ def read(connection, code, header):
         if reply.code != SERVICE_NOT_AVAILABLE or 'tiered storage' not in (reply.remark or ''):
             return reply
     raise AssertionError('request %d %s keeps failing: %s' % (code, header, reply.remark))
+
+
+def runtime_info(connection):
+    """Returns the table of GET_BROKER_RUNTIME_INFO (28)."""
+    return json.loads(connection.call(28).body)['table']
+
+
+def await_dispatch(connection):
+    """Waits until the broker's queues have caught up with its log; it acknowledges a message before that."""
+    until(lambda: runtime_info(connection)['dispatchBehindBytes'] == '0',
+          what='the log is dispatched', interval=0.01)
 
 
 def read_queue(connection, topic, group, queue=0, at=0):

@@ -61,6 +61,7 @@ def check_stored(pair, topic, expected):
     """Checks that the stored bodies are compressed. Otherwise a peer that never compresses would pass."""
     seen = {}
     with wire.Connection(pair.broker) as connection:
+        wire.await_dispatch(connection)
         for queue in range(4):
             at, end = 0, int(connection.call(30, {'topic': topic, 'queueId': queue}).ext['offset'])
             while at < end:

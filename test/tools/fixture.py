@@ -4,6 +4,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -68,7 +69,14 @@ class Fixture:
     def run(self, *args, code=0, input=""):
         proc = self.call(*args, input=input)
         assert proc.returncode == code, f"{args}: {proc.returncode}, not {code}: {proc.stdout}{proc.stderr}"
+        if self.broker and args and args[0] in ("produce", "sendMessage", "resendDeadLetters"):
+            self.await_dispatch()
         return proc
+
+    def await_dispatch(self):
+        """Like wire.await_dispatch, with mqadmin's credentials. Returns if the broker is down."""
+        behind = re.compile(r"dispatchBehindBytes *: [1-9]")
+        self.until(lambda: not behind.search(self.call("brokerStatus", "-b", self.broker).stdout))
 
     def json(self, *args, code=0, input=""):
         return json.loads(self.run(*args, "--json", code=code, input=input).stdout)

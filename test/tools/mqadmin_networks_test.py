@@ -95,6 +95,7 @@ class NetworksFixture(ControllerFixture):
     def send(self, namesrv, body, topic=TOPIC):
         words = ("sendMessage", "-n", namesrv, "-t", topic, "-p", body)
         self.until(lambda: "SEND_OK" in self.call(*words).stdout)
+        self.until(lambda: body in self.call("consumeMessage", "-n", namesrv, "-t", topic).stdout)
 
     def read(self, namesrv):
         return self.run("consumeMessage", "-n", namesrv, "-t", TOPIC).stdout

@@ -69,6 +69,7 @@ def open_transactions(fixture, topic, group, names, **more):
                       "i": properties, "j": 0}
             sent = connection.call(310, header, name.encode())
             assert sent.code == 0, sent
+        wire.await_dispatch(connection)
 
 
 @case

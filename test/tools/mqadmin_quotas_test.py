@@ -77,6 +77,7 @@ def consume_names_the_connection_quota(fixture):
     fixture.run("updateQuota", "-c", CLUSTER, "--address", "127.0.0.1", "--connections", "1")
     with wire.Connection(fixture.broker) as connection:
         fixture.until(lambda: wire.send(connection, topic, b"m", {}).code == 0)
+        wire.await_dispatch(connection)
         for group in ((), ("-g", "latecomer")):
             error = fixture.run("consume", "-t", topic, "-e", *group, "--rpc-timeout", 1500, code=1).stderr
             assert "quota of 1 connections" in error and error.count(fixture.broker) == 1, error
