@@ -182,7 +182,12 @@ Status LogWriter::ZeroRange(SegmentFile& active, LogOffset begin, LogOffset end)
         std::string_view(kZeros, static_cast<size_t>(std::min(in_page, end - at)))};
     const Status s = active.Write(at, zeros);
     // The disk is full, so this page has no block and the failed write left nothing in it.
-    if (s.code() == StatusCode::kResourceExhausted && at > begin) return {};
+    if (s.code() == StatusCode::kResourceExhausted) {
+      if (at > begin) return {};
+      // Make sure for the first page, because a copy-on-write file system needs space to overwrite too.
+      std::string page(zeros[0].size(), '\0');
+      if (active.Read(at, page).ok() && page == zeros[0]) return {};
+    }
     if (!s.ok()) return s;
     at += static_cast<int64_t>(zeros[0].size());
   }
