@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/pop/limits.h"
+#include "broker/service/retention_hold.h"
 #include "common/base/strings.h"
 #include "common/env/wake_batch.h"
 #include "common/message/names.h"
@@ -102,6 +103,10 @@ PopJournal::PendingRecord& PopJournal::pending_record() {
     pending_records_.push_back({.time = clock.Wall(), .opened_at = clock.Monotonic()});
   }
   return pending_records_.back();
+}
+
+bool PopJournal::ReplayBeginsBelow(LogOffset end) const {
+  return HasMessageBelow(context_.store, Queue(), replay_from_, end);
 }
 
 void PopJournal::BeginSnapshot() {

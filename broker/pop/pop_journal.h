@@ -89,6 +89,8 @@ class PopJournal final {
   // The log offset at which the latest snapshot written by this object begins. nullopt if there is none yet,
   // or while a newer one is being written.
   const std::optional<LogOffset>& snapshot_log_offset() const { return snapshot_log_offset_; }
+  // Whether a replay from the last complete snapshot would read the log below `end`. Blocks.
+  bool ReplayBeginsBelow(LogOffset end) const;
   void BeginSnapshot();
   void EndSnapshot() { pending_record().ends_snapshot = true; }
 

@@ -509,7 +509,11 @@ void PopTracker::AdvanceSnapshot() {
 
 bool PopTracker::NeedsLogBelow(LogOffset end) {
   const auto snapshot = journal_.snapshot_log_offset();
-  if (!snapshot) return true;
+  if (!snapshot) {
+    if (context_.store.writable().ok()) return true;
+    // The new snapshot may need the space that this deletion frees.
+    return (!queues_.empty() || lite_subscriptions_.size() > 0) && journal_.ReplayBeginsBelow(end);
+  }
   if (*snapshot >= end) return false;
   BeginSnapshot();
   return true;

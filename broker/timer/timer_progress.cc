@@ -142,4 +142,18 @@ Result<TimerProgress> ReadTimerProgress(store::MessageStore& store, const TimerW
   return TimerProgress();
 }
 
+bool TimersFinishedBelow(store::MessageStore& store, const TimerWheel& wheel, LogOffset end) {
+  const auto progress = ReadTimerProgress(store, wheel);
+  if (!progress.ok()) return false;
+  const store::OffsetRange range = store.Range(TimerQueue()).value_or(store::OffsetRange{});
+  for (int64_t offset = std::max(progress->floor(), range.min.value); offset < range.max.value; ++offset) {
+    const auto record = ReadMessageAtQueueOffset(store, TimerQueue(), offset);
+    if (!record.ok()) return false;
+    if (record->view.log_offset >= end) break;
+    const auto entry = TimerEntryOf(record->view, wheel);
+    if (!entry.ok() || !progress->Covers(*entry)) return false;
+  }
+  return true;
+}
+
 }  // namespace orbitmq::broker

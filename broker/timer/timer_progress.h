@@ -56,5 +56,7 @@ PutMessage TimerProgressMessage(std::string_view encoded, const TimerWheel& whee
                                 const HostAddress& store_host, WallTime now);
 // Reads the last valid record of the progress queue. Errors: disk errors. Blocks.
 Result<TimerProgress> ReadTimerProgress(store::MessageStore& store, const TimerWheel& wheel);
+// Whether that record covers every timer record below `end`; false after a read error. Blocks.
+bool TimersFinishedBelow(store::MessageStore& store, const TimerWheel& wheel, LogOffset end);
 
 }  // namespace orbitmq::broker

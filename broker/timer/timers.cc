@@ -287,6 +287,9 @@ SegmentUse Timers::PrepareSegmentDeletion(const SegmentRange& file) {
     expiring_segment_ = ExpiringSegment{file, QueueEnd()};
   if (expiring_segment_->all_reappended && generation_ == store_->replication().generation())
     return SegmentUse::kSuperseded;
+  // The index may need the space that this deletion frees.
+  if (!store_->writable().ok() && TimersFinishedBelow(*store_, wheel_, file.end))
+    return SegmentUse::kSuperseded;
   step_task_.Signal();
   return SegmentUse::kPending;
 }

@@ -9,6 +9,11 @@ orbitmq_script_test(NAME e2e_processes LABEL e2e OWN_NETWORK TIMEOUT 500
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client>
   TARGETS mqnamesrv mqbroker e2e_client orbitmq_quickstart)
 
+orbitmq_script_test(NAME e2e_exhausted_disk LABEL e2e OWN_NETWORK TIMEOUT 300
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/exhausted_disk.py" $<TARGET_FILE:mqnamesrv>
+    $<TARGET_FILE:mqbroker>
+  TARGETS mqnamesrv mqbroker)
+
 # Repeated kill -9 under load; each cycle counts as a test case.
 orbitmq_script_test(NAME e2e_kill_loop LABEL e2e OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/kill_loop.py" $<TARGET_FILE:mqnamesrv>

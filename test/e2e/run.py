@@ -5,7 +5,6 @@
 usage: run.py PATH_OF_MQNAMESRV PATH_OF_MQBROKER PATH_OF_E2E_CLIENT [CASE...]
 """
 
-import errno
 import os
 import signal
 import subprocess
@@ -15,6 +14,7 @@ import time
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from harness import Sandbox, acked, case, run_cases
+from harness.small_disk import SmallDisk
 
 # Brokers re-register within 2 s of a NameServer restart; the other 3 s allow for starting the querying client
 # on a busy machine. The documented bound is 10 s.
@@ -194,37 +194,6 @@ def descriptor_exhaustion_is_reported(sandbox):
                                 text=True, timeout=40, check=False)
         last = (result.stderr.strip().splitlines() or [""])[-1]
         assert result.returncode == 1 and "ulimit -Hn" in last, f"{limit}: exit {result.returncode}, {last}"
-
-
-class SmallDisk:
-    """A tmpfs of a few MiB. Mounting it requires root."""
-
-    def __init__(self, path, mebibytes):
-        self.path = path
-        os.makedirs(path)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "orbitmq-test", path],
-                       check=True, timeout=60)
-
-    def fill(self, leave):
-        """Fills the disk until `leave` bytes are free."""
-        with open(f"{self.path}/ballast", "ab") as ballast:
-            while self.free() > leave:
-                try:
-                    ballast.write(b"b" * min(1 << 16, self.free() - leave))
-                    ballast.flush()
-                except OSError as error:
-                    assert error.errno == errno.ENOSPC, f"the ballast: {error}"
-                    break
-
-    def free(self):
-        state = os.statvfs(self.path)
-        return state.f_bavail * state.f_frsize
-
-    def release(self):
-        os.remove(f"{self.path}/ballast")
-
-    def close(self):
-        subprocess.run(["umount", "-l", self.path], check=True, timeout=60)
 
 
 def fill_and_release(sandbox, disk, ratio, leave):
