@@ -105,8 +105,7 @@ std::string_view DiskSpaceRemedy(const BrokerSnapshot& broker) {
     return "restore the uploads to tiered storage (see mqadmin archive), or add disk space";
   if (!DeletesByForce(broker)) {
     return "free or add disk space, or lower fileReservedTime; segments with pending messages, such as "
-           "timers, "
-           "stay until there is space for two more segments and a slave's replication lag";
+           "timers, stay until there is space for two more segments and a slave's replication lag";
   }
   return "free disk space, lower fileReservedTime, or move the store to a larger disk";
 }
