@@ -199,7 +199,7 @@ Status DiskStore::BeginSession(CrcRanges ranges) {
       token = 0;
     }
   }
-  const std::string text = CrcRanges::AbortFileText(env_.identity().pid, token);
+  const std::string text = AbortFileText(env_.identity(), token);
   if (Status s = WriteSmallFile(env_.files(), PathOf(options_.root, StoreFile::kAbort), text); !s.ok())
     return s;
   if (Status s = env_.files().SyncDirectory(options_.root); !s.ok()) return s;
@@ -216,7 +216,7 @@ Status DiskStore::Start() {
   }
   TopicCleaner::Tombstones& tombstones = topics_.tombstones();
   Recovery recovery({env_.files(), env_.clock(), env_.log(), options_, commit_log_, queues_, index_,
-                     tombstones.deleted, tombstones.purged, builder_});
+                     tombstones.deleted, tombstones.purged, builder_, env_.identity().boot_id});
   auto outcome = recovery.Run();
   if (!outcome.ok()) return outcome.status();
   if (Status s = retention_.Load(); !s.ok()) return s;

@@ -42,7 +42,9 @@ Result<bool> LogTail::Next() {
   if (found == LogScanner::Found::kRecord) {
     const MessageView& record = scanner_.record();
     const bool intact = scanner_.HasValidRecordCrc();
-    if (intact || !evidence_.crashed || end_ <= evidence_.flushed || !scanner_.LacksSector()) {
+    const Result<bool> partly_written = intact ? false : IsPartlyWritten();
+    if (!partly_written.ok()) return partly_written.status();
+    if (!*partly_written) {
       if (Status s = intact ? Status() : CheckUncoveredCrc(); !s.ok()) return s;
       follows_record_crc_ = intact;
       newest_time_ms_ = std::max(newest_time_ms_, ToEpochMillis(record.store_time));
@@ -53,6 +55,21 @@ Result<bool> LogTail::Next() {
   }
   if (Status s = ExamineEnd(found); !s.ok()) return s;
   return false;
+}
+
+Result<bool> LogTail::IsPartlyWritten() const {
+  // Apache's broker has no flush mark, but its checkpoint has the time of the last flushed record.
+  const int64_t time_ms = ToEpochMillis(scanner_.record().store_time);
+  const bool flushed_by_apache = !evidence_.clears_tail && time_ms > 0 && time_ms < evidence_.flushed_time_ms;
+  if (!evidence_.crashed || end_ <= evidence_.flushed || flushed_by_apache || !scanner_.LacksSector())
+    return false;
+  if (evidence_.may_have_lost_power) return true;
+  // A kill can only cut the last write short.
+  if (!scanner_.record_bytes().ends_with('\0')) return false;
+  LogScanner next(deps_.commit_log, end_, LogScanner::BodyChecks::kTrust);
+  const auto found = next.Next();
+  if (found == LogScanner::Found::kFailed) return next.why();
+  return found == LogScanner::Found::kEnd;
 }
 
 // A replica has no CRC ranges. With a corrupt header, the record would enter the wrong queue, where no reader

@@ -26,6 +26,7 @@ class LogTail final {
   // What is known about the previous process.
   struct Evidence {
     bool crashed = false;
+    bool may_have_lost_power = false;  // Otherwise the kernel has kept everything that the process wrote.
     // It was OrbitMQ. Apache's broker leaves old records after the point at which it truncates its log.
     bool clears_tail = false;
     LogOffset flushed;            // It had flushed the log at least up to here,
@@ -47,6 +48,9 @@ class LogTail final {
   Status Truncate();
 
  private:
+  // Whether a crash has left a part of the current record unwritten. It has no valid record CRC, so this is a
+  // guess: a producer can put zeros into properties too.
+  Result<bool> IsPartlyWritten() const;
   Status CheckUncoveredCrc();
   Status ExamineEnd(LogScanner::Found found);
   // Whether a crash can explain the invalid bytes at end_, although a valid record follows at `next`, or may

@@ -54,7 +54,20 @@ bool IsExpiredLightQueue(const QueueBounds& bounds, const CommitLog& log) {
          bounds.end_log_offset <= segments->front()->begin();
 }
 
+std::string BootLine(std::string_view boot_id) { return StrCat("\nboot ", boot_id, ";"); }
+
+// Whether the machine has been running since a broker last opened the store.
+bool IsSameBoot(FileSystem& files, const std::string& root, std::string_view boot_id) {
+  constexpr uint64_t kAbortFileBytesMax = 4096;
+  const auto text = ReadWholeFile(files, PathOf(root, StoreFile::kAbort), kAbortFileBytesMax);
+  return !boot_id.empty() && text.ok() && text->find(BootLine(boot_id)) != std::string::npos;
+}
+
 }  // namespace
+
+std::string AbortFileText(const ProcessIdentity& process, uint64_t token) {
+  return StrCat(process.pid, BootLine(process.boot_id), CrcRanges::AbortFileSuffix(token));
+}
 
 Result<Recovery::Outcome> Recovery::Run() {
   const MonoTime begun = deps_.clock.Monotonic();
@@ -197,6 +210,8 @@ std::optional<LogOffset> Recovery::FindConflictingRecord(const MessageView& reco
 
 Status Recovery::LoadEvidence(const Result<ExactCheckpoint>& exact) {
   evidence_.crashed = !out_.report.clean_shutdown;
+  evidence_.may_have_lost_power =
+      evidence_.crashed && !IsSameBoot(deps_.files, deps_.options.root, deps_.boot_id);
   evidence_.flushed_time_ms = out_.apache_checkpoint.physic_time_ms;
   if (exact.ok() && exact->IsSupersededBy(out_.apache_checkpoint)) return {};
   const auto mark = FlushMark::Load(deps_.files, deps_.options.root);

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "common/base/clock.h"
+#include "common/env/env.h"
 #include "common/env/log.h"
 #include "store/api/topic_command.h"
 #include "store/lifecycle/checkpoint.h"
@@ -40,6 +42,7 @@ class Recovery final {
     DeletedTopics& deleted;
     DeletedTopics& purged;
     QueueBuilder& builder;
+    std::string boot_id;  // Of this machine. Empty if unknown.
   };
   explicit Recovery(Dependencies deps) : deps_(deps) {}
 
@@ -100,5 +103,9 @@ class Recovery final {
   LogTail::Evidence evidence_;
   TopicFloors floors_;  // From the scanned records.
 };
+
+// The contents of <root>/abort while `process` uses the store: its id, as in Apache's broker, the machine's
+// boot id, and the token of CrcRanges. Write it only after recovery has synced the log.
+std::string AbortFileText(const ProcessIdentity& process, uint64_t token);
 
 }  // namespace orbitmq::store

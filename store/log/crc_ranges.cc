@@ -195,9 +195,7 @@ Result<CrcRanges> CrcRanges::Decode(std::string_view bytes) {
   return out;
 }
 
-std::string CrcRanges::AbortFileText(int64_t pid, uint64_t token) {
-  return token == 0 ? StrCat(pid) : StrCat(pid, TokenLine(token));
-}
+std::string CrcRanges::AbortFileSuffix(uint64_t token) { return token == 0 ? "" : TokenLine(token); }
 
 std::string CrcRanges::LockFileText(uint64_t token) {
   return token == 0 ? "lock" : StrCat("orbitmq ", token, "\n");

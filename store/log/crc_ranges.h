@@ -66,9 +66,8 @@ class CrcRanges final {
   std::string Encode() const;
   static Result<CrcRanges> Decode(std::string_view bytes);  // kCorrupt, kNotSupported.
 
-  // The contents of <root>/abort: the process id, as in Apache's broker, then the token on a second line
-  // unless it is 0.
-  static std::string AbortFileText(int64_t pid, uint64_t token);
+  // What <root>/abort must end with: the token on a line of its own, unless it is 0.
+  static std::string AbortFileSuffix(uint64_t token);
   // The contents of <root>/lock. With a token it must not start with `lock`, which Apache's brokers write at
   // offset 0.
   static std::string LockFileText(uint64_t token);

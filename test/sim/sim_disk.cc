@@ -543,6 +543,7 @@ void SimDisk::CloneFrom(const SimDisk& other) {
   }
   directories_ = other.directories_;
   durable_directories_ = other.durable_directories_;
+  counters_.crashes = other.counters_.crashes;  // Part of the boot id.
 }
 
 std::vector<std::string> SimDisk::Files() const {

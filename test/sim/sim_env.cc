@@ -49,7 +49,8 @@ SimEnv::SimEnv(Scheduler& scheduler, SimNetwork& network, SimHost& host, SimLog&
   identity_.ip = host.ip;
   identity_.release = host.release;
   identity_.pid = host.incarnations;
-  identity_.boot_id = std::to_string(host.boot_count);
+  // Some tests cut the power of a disk image that no process is using.
+  identity_.boot_id = std::to_string(host.boot_count) + "-" + std::to_string(host.disk.counters().crashes);
   disk_view_ =
       host.disk.NewView([&scheduler](int64_t ns) { scheduler.SimulateWork(std::chrono::nanoseconds(ns)); });
   network_view_ = network.NewView(host.ip, host.name);

@@ -28,6 +28,7 @@ orbitmq_test(NAME store_test
     store_parts_test.cc
     index/key_query_test.cc
     lifecycle/corrupt_tail_test.cc
+    lifecycle/zeros_in_properties_test.cc
     lifecycle/full_disk_start_test.cc
     lifecycle/missing_log_test.cc
     lifecycle/recovery_test.cc

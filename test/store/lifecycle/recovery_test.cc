@@ -561,7 +561,9 @@ TEST_F(RecoveryTest, QueueStartsAtNonZeroOffset_IsPaddedWithFillerEntries) {
 TEST_F(RecoveryTest, AbortFile_HoldsThePidWhileOpen) {
   Open();
   // OrbitMQ adds the second line for record_crc. Apache checks only that the file exists.
-  EXPECT_TRUE(ReadFile("/store/abort").starts_with(StrCat(env().identity().pid, "\norbitmq ")));
+  EXPECT_TRUE(
+      ReadFile("/store/abort")
+          .starts_with(StrCat(env().identity().pid, "\nboot ", env().identity().boot_id, ";\norbitmq ")));
   EXPECT_TRUE(ReadFile("/store/lock").starts_with("orbitmq "));
   ASSERT_TRUE(Close().ok());
   StartProcess();

@@ -199,7 +199,7 @@ TEST_F(RecordCrcTest, CrcDisabledAndReenabled_RecordsTwoRanges) {
   Open();
   AppendMany(3, {}, "plain");
   const LogOffset second = store().watermarks().appended;
-  EXPECT_EQ(ReadFile(kAbort), StrCat(env().identity().pid));
+  EXPECT_EQ(ReadFile(kAbort), StrCat(env().identity().pid, "\nboot ", env().identity().boot_id, ";"));
   Crash(Loss::kProcess);
   options.record_crc = RecordCrc::kWhole;
   Open();
