@@ -177,6 +177,15 @@ Status CheckBatchMember(const Message& first, const Message& message) {
 
 }  // namespace
 
+bool HasLargeProperties(const Message& message) {
+  // For the trace context, and for the properties that the SDK and the broker add.
+  constexpr size_t kLaterPropertiesBytes = 4096;
+  size_t bytes = kLaterPropertiesBytes + message.tag.size();
+  for (const std::string& key : message.keys) bytes += key.size() + 1;
+  for (const auto& [name, value] : message.properties) bytes += name.size() + value.size() + 2;
+  return bytes > kPropertiesBytesMax;
+}
+
 void BuildProperties(const Message& message, std::string_view unique_id, std::string& out) {
   out.clear();
   out.reserve(kUsualPropertiesBytes);

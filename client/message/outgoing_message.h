@@ -91,6 +91,9 @@ bool IsCompressible(size_t body_bytes, const Rules& rules) {
   return rules.compression != BodyCompression::kNone && body_bytes >= rules.compress_bytes_min;
 }
 
+// Whether a broker might reject the message for the size of its properties, at least with a trace context.
+bool HasLargeProperties(const Message& message);
+
 // Replaces `out` with the properties of a valid message. They may exceed kPropertiesBytesMax.
 void BuildProperties(const Message& message, std::string_view unique_id, std::string& out);
 // The inverse, for a message without a delay, a priority or an idempotency key.

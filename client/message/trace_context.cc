@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "client/message/outgoing_message.h"
 #include "common/base/strings.h"
-#include "common/message/message_codec.h"
 #include "common/message/message_properties.h"
 #include "orbitmq/observability.h"
 
@@ -19,21 +19,12 @@ constexpr std::string_view kLowerHex = "0123456789abcdef";
 constexpr size_t kTraceParentBytes = 55;
 // The W3C specification asks implementations to propagate at least this much.
 constexpr size_t kTraceStateBytesMax = 512;
-// Space reserved for the context and for properties that the SDK and the broker add later.
-constexpr size_t kLaterPropertiesBytes = 4096;
 
 std::string RandomHex(Random& random) {
   std::string hex;
   // An id must not be all zeros.
   for (uint64_t bits = random.Next() | 1; hex.size() < 16; bits >>= 4) hex += kLowerHex[bits & 15];
   return hex;
-}
-
-bool ContextFits(const Message& message) {
-  size_t bytes = kLaterPropertiesBytes + message.tag.size();
-  for (const std::string& key : message.keys) bytes += key.size() + 1;
-  for (const auto& [name, value] : message.properties) bytes += name.size() + value.size() + 2;
-  return bytes <= kPropertiesBytesMax;
 }
 
 }  // namespace
@@ -56,7 +47,7 @@ std::optional<TraceParent> ParseTraceParent(std::string_view text) {
 }
 
 void client::AddTraceContext(Message& message, const ReceivedMessage* cause, Random random) {
-  if (message.properties.contains(kTraceParent) || !ContextFits(message)) return;
+  if (message.properties.contains(kTraceParent) || HasLargeProperties(message)) return;
   const std::string_view parent = cause == nullptr ? "" : cause->Property(kTraceParent).value_or("");
   if (!ParseTraceParent(parent)) {
     std::string fresh = "00-";

@@ -53,7 +53,6 @@ bool BatchCollector::TryAdd(const std::string& topic, CompactSend send) {
   }
   runtime_.ids().Next(last_id_);
   BuildProperties(send.message, last_id_, last_properties_);
-  if (last_properties_.size() > kPropertiesBytesMax) return false;
   send.message_id = last_id_;
   send.properties = last_properties_;
   const auto batch = BatchFor(key, MessageBatch::BytesOf(send.entry()), std::nullopt);

@@ -70,10 +70,11 @@ Status CheckSendOptions(const SendOptions& options, const Message* message) {
 }
 
 bool CanBatch(const Message& message, const SendOptions& options, const ProducerOptions& producer) {
-  // Brokers ignore the priorities of the messages in a batch, and Apache's also their lite topics.
+  // Brokers ignore the priorities of the messages in a batch, and Apache's also their lite topics. A
+  // message that they reject would fail its entire batch.
   return producer.batch_linger > Millis(0) && !IsDelayed(message) && !message.priority &&
          message.lite_topic.empty() && !options.selector && !IsRetryTopic(message.topic) &&
-         message.body.size() < producer.batch_bytes_max &&
+         message.body.size() < producer.batch_bytes_max && !HasLargeProperties(message) &&
          (options.timeout <= Millis(0) || options.timeout > producer.batch_linger);
 }
 

@@ -81,6 +81,18 @@ TEST_F(BatchingTest, SendAsync_OneWithinLinger_IsSentUnbatched) {
   EXPECT_EQ(Singles(), 1u);
 }
 
+TEST_F(BatchingTest, SendAsync_PropertiesThatABrokerMayReject_AreSentAlone) {
+  StartBatching();
+  const auto sends = SendMany(2);
+  Message large = NewMessage("x");
+  large.properties["p"] = std::string(30'000, 'x');
+  SendAsync(large);
+  Run(milliseconds(30));
+  ExpectAllOk(sends);
+  EXPECT_EQ(Batches(), 1u);
+  EXPECT_EQ(Singles(), 1u);
+}
+
 TEST_F(BatchingTest, SendAsync_BatchIsFull_IsSentImmediately) {
   ProducerOptions options = Batching();
   options.batch_linger = milliseconds(1000);

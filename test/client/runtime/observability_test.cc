@@ -358,7 +358,7 @@ TEST_F(ObservabilityTest, W3cContext_PropagatesToListenerSendsAndReplies) {
   producer.Reply(delivered_[0], NewMessage("y", ""), Millis(1000), [](auto) {});
   EXPECT_EQ(WaitForResult(reply).value().Property("traceparent"), kParent);
   Message oversized = NewMessage("x", "Next");
-  oversized.properties["large"] = std::string(32'620, 'x');
+  oversized.properties["large"] = std::string(29'950, 'x');
   for (const Message& message : {NewMessage("x", "Next"), NewMessage("x", "Next"), oversized}) {
     ASSERT_TRUE(Produce(producer, message).ok());
   }
