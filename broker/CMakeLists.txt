@@ -78,6 +78,7 @@ orbitmq_module(NAME broker
     failover/role_machine.cc
     failover/split_brain_detector.cc
     failover/static_role.cc
+    message/admission.cc
     message/deduplicator.cc
     message/message_identity.cc
     message/record_resolver.cc
@@ -150,6 +151,7 @@ orbitmq_module(NAME broker
     service/master_services.cc
     service/read_pool.cc
     service/retention_hold.cc
+    service/set_aside.cc
     standby/remote_escape_appender.cc
     standby/pull_redirector.cc
     standby/replica_group.cc

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "broker/admin/lite/lite_lag.h"
-#include "broker/message/pop_origin.h"
+#include "broker/message/copy_properties.h"
 #include "broker/message/put_message.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
@@ -193,6 +193,9 @@ Result<store::AppendRequest> DeadLetterAdmin::BuildCopy(const Batch& batch, cons
   const auto options = deps_.options.Get();
   if (!perm::Writable(options->broker_permission))
     return CannotResend("the broker does not accept writes (brokerPermission)");
+  if (batch.group == names::kUndeliverableGroup)
+    return CannotResend(
+        "this group has no consumers; export the message and send it with shorter properties");
   const std::string topic = OriginalTopicOf(dead_letter, batch.group);
   if (topic.empty() || IsRetryTopic(topic) || IsSendForbiddenTopic(topic))
     return CannotResend("the property RETRY_TOPIC does not name a valid original topic");

@@ -5,6 +5,7 @@
 #include <bit>
 #include <utility>
 
+#include "broker/message/copy_properties.h"
 #include "broker/message/put_message.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"

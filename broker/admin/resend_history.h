@@ -15,8 +15,7 @@
 
 namespace orbitmq::broker {
 
-// Marks the copy of a resent dead letter. Format: docs/internals/decisions/0134-resend-history.md "Decision".
-inline constexpr std::string_view kResentProperty = "ORBITMQ_RESENT";
+// The value of kResentProperty.
 std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms);
 
 // Finds out which dead letters have been resent, by searching the group's retry topics for marked copies

@@ -6,6 +6,7 @@
 
 #include "broker/message/put_message.h"
 #include "broker/message/timer_messages.h"
+#include "broker/service/set_aside.h"
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
@@ -198,6 +199,7 @@ void DelayQueues::Arrived(const store::Arrival& arrival) {
 Progress DelayQueues::Step(Level& level) {
   if (!term_->active()) return Progress::kIdle;
   const bool more = CollectDueMessages(level);
+  level.oldest_due_ms.store(level.deliveries.empty() ? INT64_MAX : level.deliveries.front().unit.tags_code);
   for (size_t i = 0; i < level.deliveries.size(); ++i) {
     Delivery& delivery = level.deliveries[i];
     if (delivery.stored || delivery.in_flight) continue;
@@ -293,7 +295,7 @@ Result<store::AppendRequest> DelayQueues::BuildCopy(const Level& level, int64_t 
 bool DelayQueues::Deliver(Level& level, int64_t offset) {
   Delivery& delivery = level.deliveries[static_cast<size_t>(offset - level.next_offset)];
   auto append = BuildCopy(level, offset, delivery);
-  if (!append.ok()) {
+  if (!append.ok() && !IsInvalidCopy(append.status())) {
     LogCopyFailure(level, offset, append.status());
     if (!IsPermanentReadError(append.status())) return false;
     delivery.in_flight = true;
@@ -301,7 +303,12 @@ bool DelayQueues::Deliver(Level& level, int64_t offset) {
     return true;
   }
   delivery.in_flight = true;
-  AppendCopy(level.number, offset, *std::move(append));
+  if (append.ok()) {
+    append->done = CopyCompletion(level.number, offset);
+    copy_appender_->Append(*std::move(append));
+  } else {
+    OnCopyAppended(level.number, offset, append.status());
+  }
   return true;
 }
 
@@ -316,12 +323,11 @@ void DelayQueues::LogCopyFailure(const Level& level, int64_t offset, const Statu
                         {{"level", level.number}, {"queue_offset", offset}, {"error", error.ToString()}});
 }
 
-void DelayQueues::AppendCopy(int32_t level_number, int64_t offset, store::AppendRequest append) {
-  append.done =
-      term_lifetime_.GuardOn(deps_.executor, [this, level_number, offset](const store::AppendResult& result) {
-        OnCopyAppended(level_number, offset, result.ReceiptIgnoringReplicas());
-      });
-  copy_appender_->Append(std::move(append));
+store::AppendCompletion DelayQueues::CopyCompletion(int32_t level_number, int64_t offset) {
+  return term_lifetime_.GuardOn(deps_.executor,
+                                [this, level_number, offset](const store::AppendResult& result) {
+                                  OnCopyAppended(level_number, offset, result.ReceiptIgnoringReplicas());
+                                });
 }
 
 void DelayQueues::OnCopyAppended(int32_t level_number, int64_t offset, Result<store::AppendReceipt> receipt) {
@@ -330,7 +336,15 @@ void DelayQueues::OnCopyAppended(int32_t level_number, int64_t offset, Result<st
   Level& level = *levels_[static_cast<size_t>(level_number) - 1];
   const auto index = static_cast<size_t>(offset - level.next_offset);
   ORBITMQ_CHECK(index < level.deliveries.size(), "a level must not pass a message before its copy is stored");
+  if (IsInvalidCopy(receipt.status()) && term_->active()) {
+    return SetAside(deps_, *store_, {level.deliveries[index].unit.log_offset, receipt.status()},
+                    CopyCompletion(level_number, offset));
+  }
   if (!receipt.ok()) {
+    if (term_->active() && retry_log_throttle_.Allows(deps_.env.clock())) {
+      deps_.env.log().Warn("cannot deliver delayed messages; retrying",
+                           {{"level", level_number}, {"error", receipt.status().ToString()}});
+    }
     // Retry even on kUnknown, where the copy may have been stored: a duplicate is better than a loss.
     level.deliveries[index].in_flight = false;
     if (term_->active()) WakeLevelAt(level, kRetryDelay);
@@ -519,6 +533,21 @@ LogOffset DelayQueues::CopiesEnd() const {
   return std::min(end, store_->watermarks().appended);
 }
 
+Millis DelayQueues::DeliveryLag() const {
+  if (!deps_.terms.active()) return {};
+  const int64_t now_ms = deps_.env.clock().WallMillis();
+  int64_t oldest_ms = now_ms;
+  for (const auto& level : levels_) oldest_ms = std::min(oldest_ms, level->oldest_due_ms.load());
+  return Millis(now_ms - std::max<int64_t>(0, oldest_ms));
+}
+
+void DelayQueues::AddMetrics(Exposition& scrape, const MetricLabels& node) const {
+  scrape.Family(
+      "rocketmq_delay_dequeue_latency_milliseconds", Exposition::Type::kGauge,
+      "Time by which the earliest retry or message with a delay level is overdue, in milliseconds.");
+  scrape.Sample(node, DeliveryLag().count());
+}
+
 std::map<std::string, std::string> DelayQueues::RuntimeInfo() const {
   std::map<std::string, std::string> info;
   if (!deps_.terms.active()) return info;
@@ -531,6 +560,9 @@ std::map<std::string, std::string> DelayQueues::RuntimeInfo() const {
     const auto range = store_->Range(LevelQueue(level));
     info[StrCat("scheduleMessageOffset_", level)] = StrCat(offset, ",", range ? range->max.value : 0);
   }
+  // Apache's tools do not expect extra keys, so add this one only when there is something to report.
+  if (const Millis lag = DeliveryLag(); lag >= std::chrono::seconds(1))
+    info["delayLagMs"] = StrCat(lag.count());
   return info;
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <map>
 #include <memory>
@@ -30,7 +31,7 @@ namespace orbitmq::broker {
 // Threads: see MasterService. The work runs on the service's own executor, because reading the log may block.
 // Format: Apache's config/delayOffset.json.
 // Invariants (1 to 3 give at-least-once delivery):
-//   1. A level advances past a message only after its copy is stored.
+//   1. A level advances past a message only after its copy is stored, or the message is set aside.
 //   2. The saved offset never passes a message whose copy could still be lost in a crash.
 //   3. The saved offset never passes a message whose copy exists only in another broker's log.
 //   4. A copy goes to a queue that currently exists in its topic. If the topic was deleted after the message
@@ -58,6 +59,7 @@ class DelayQueues final : public MasterService {
   size_t MergeFromSlave(int32_t code, const proto::Command& reply) override;
   // Reports each level's current offset and the end of its queue.
   std::map<std::string, std::string> RuntimeInfo() const override;
+  void AddMetrics(Exposition& scrape, const MetricLabels& node) const override;
 
  private:
   // A message that is being copied to its topic.
@@ -76,6 +78,7 @@ class DelayQueues final : public MasterService {
     // Deliveries whose copies are stored but may not be flushed, so a crash could lose them. Each entry is
     // {queue offset of the message + 1, log offset of its copy + 1}.
     std::deque<std::pair<int64_t, LogOffset>> unflushed_copies;
+    std::atomic<int64_t> oldest_due_ms{INT64_MAX};  // Of the first of `deliveries`, for any thread.
     Timer timer;
     std::unique_ptr<CoalescedTask> step_task;
   };
@@ -114,10 +117,11 @@ class DelayQueues final : public MasterService {
   // Returns false if the message cannot be read now.
   bool Deliver(Level& level, int64_t offset);
   void OnCopyAppended(int32_t level_number, int64_t offset, Result<store::AppendReceipt> receipt);
-  void AppendCopy(int32_t level_number, int64_t offset, store::AppendRequest append);
+  store::AppendCompletion CopyCompletion(int32_t level_number, int64_t offset);
   // Fails with Reason::kTopicDeleted if the topic was deleted after the message was sent.
   Result<store::AppendRequest> BuildCopy(const Level& level, int64_t offset, const Delivery& delivery) const;
   void LogCopyFailure(const Level& level, int64_t offset, const Status& error);
+  Millis DeliveryLag() const;
   void WakeLevelAt(Level& level, Duration from_now);
   void AdvanceDurableOffset(Level& level);
   LogOffset DispatchedAndFlushedEnd() const;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/config/limits.h"
 #include "broker/grpc/grpc_errors.h"
 #include "broker/grpc/limits.h"
 #include "common/base/md5.h"
@@ -226,8 +227,9 @@ Result<ProducedMessage> FromClientMessage(pb::Message message, const ProducerRul
   AppendProperty(out.properties, property::kBornTimestamp, StrCat(out.born_ms));
   if (!system.born_host.empty()) AppendProperty(out.properties, property::kBornHost, system.born_host);
   if (!trace_context.empty()) AppendProperty(out.properties, property::kTraceContext, trace_context);
-  if (out.properties.size() <= kPropertiesBytesMax) return out;
-  return GrpcError(Code::kMessagePropertiesTooLarge, "the properties exceed ", kPropertiesBytesMax, " bytes");
+  if (out.properties.size() <= limits::kProducerPropertiesBytesMax) return out;
+  return GrpcError(Code::kMessagePropertiesTooLarge, "the properties exceed ",
+                   limits::kProducerPropertiesBytesMax, " bytes");
 }
 
 Result<pb::Message> ToClientMessage(const MessageView& record) {

@@ -93,14 +93,7 @@ std::optional<PutRejection> RejectBadLightQueues(PutMessage& message, const PutC
                         "INNER_MULTI_DISPATCH"};
   const auto queues = store::LightQueuesOf(message.properties);
   if (!queues.ok()) return PutRejection{kIllegal, std::string(queues.status().text())};
-  // Reserve space for the offsets, which may be added much later, after a commit and a delay.
-  constexpr size_t kOffsetBytes = 14;
-  constexpr size_t kSpareBytes = 1024;
-  if (message.properties.size() + queues->size() * kOffsetBytes + kSpareBytes <= kPropertiesBytesMax)
-    return std::nullopt;
-  return PutRejection{kIllegal,
-                      StrCat("the properties are too large to also hold the offsets of ", queues->size(),
-                             " light queues; split the light queues across several messages")};
+  return std::nullopt;
 }
 
 std::optional<PutRejection> RouteLiteTopic(PutMessage& message, const proto::TopicConfig& topic,
@@ -163,10 +156,7 @@ std::optional<PutRejection> RejectBadTimer(PutMessage& message, const PutContext
     return PutRejection{proto::ResponseCode::kSystemError,
                         "accurate timer message is not enabled, timerWheelEnable is false"};
   }
-  const size_t bytes_max = TimerPropertiesBytesMax(message.topic);
-  if (message.properties.size() <= bytes_max) return std::nullopt;
-  return IllegalTimer(
-      StrCat("its properties are ", message.properties.size(), " bytes long, but the limit is ", bytes_max));
+  return std::nullopt;
 }
 
 std::optional<PutRejection> RouteTimer(PutMessage& message, const PutContext& context) {

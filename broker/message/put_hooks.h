@@ -38,7 +38,7 @@ using PutHook = std::optional<PutRejection> (*)(PutMessage& message, const PutCo
 std::optional<PutRejection> RouteTransaction(PutMessage& message, const PutContext& context);
 std::optional<PutRejection> RejectTransaction(PutMessage& message, const PutContext& context);
 std::optional<PutRejection> RejectInnerBatch(PutMessage& message, const PutContext& context);
-// Rejects invalid or too many names in INNER_MULTI_DISPATCH, and sends directly to a light message queue.
+// Rejects invalid names in INNER_MULTI_DISPATCH, and sends directly to a light message queue.
 std::optional<PutRejection> RejectBadLightQueues(PutMessage& message, const PutContext& context);
 // Rejects a delivery time that is malformed or too far in the future. A delay level takes precedence over a
 // delivery time, which is then removed.

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/message/pop_origin.h"
+#include "broker/message/copy_properties.h"
 #include "broker/pop/group_turns.h"
 #include "broker/pop/pop_tracker.h"
 #include "common/env/log_throttle.h"

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/message/admission.h"
 #include "broker/message/put_message.h"
 #include "common/base/strings.h"
 #include "common/message/message_id.h"
@@ -144,6 +145,7 @@ void ReplyHandler::StoreCopy(const Header& header, const BrokerOptions& options,
   message.properties = header.properties;
   RemoveProperties(message.properties, kBrokerOnlyProperties);
   RemoveProperty(message.properties, property::kInnerMultiDispatch);
+  if (!AdmitProperties(message.properties, RecordCrcOf(options)).ok()) return deps_.stats.RecordPutFailure();
   message.flag = header.flag;
   message.sys_flag = header.sys_flag & (sys_flag::kCompressed | sys_flag::kCompressionMask);
   message.born_time = FromEpochMillis(header.born_timestamp);

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/message/admission.h"
 #include "broker/metadata/retry_limit.h"
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
@@ -353,8 +354,10 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   if (auto rejection = batch ? std::nullopt : RouteLiteTopic(message, pending.topic->config, deps_.put))
     return Reject(request, *std::move(rejection));
   if (auto rejection = RunPutHooks(hooks, message, deps_.put)) return Reject(request, *std::move(rejection));
-  if (auto rejection = Admit(message, request.holder())) return Reject(request, *std::move(rejection));
   SetTransactionOwner(message, request.holder().user);
+  if (const Status fits = AdmitMessage(message, header.topic, RecordCrcOf(*pending.options)); !fits.ok())
+    return Reject(request, {ResponseCode::kMessageIllegal, std::string(fits.text())});
+  if (auto rejection = Admit(message, request.holder())) return Reject(request, *std::move(rejection));
   if (batch && IsRetryTopic(header.topic)) {
     return Reject(request, {ResponseCode::kMessageIllegal,
                             StrCat("batch request does not support retry group ", header.topic)});
@@ -482,6 +485,8 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Holder
     // A light message queue can reference only an entire record, not a message inside an inner batch.
     if (FindProperty(entry.properties, property::kInnerMultiDispatch)) inner = false;
   }
+  if (const Status fits = AdmitEntries(*entries, draft.crc); !fits.ok())
+    return Rejection(ResponseCode::kMessageIllegal, std::string(fits.text()));
   const int32_t body_bytes_max = pending.options->max_message_size;
   if (inner) {
     pending.inner_count = entries->size();

@@ -54,6 +54,8 @@ std::vector<RemoteEscapeAppender::Target> RemoteEscapeAppender::TargetsOf(
 }
 
 void RemoteEscapeAppender::SendTo(const Target& target, store::AppendRequest request) {
+  // The placeholder of the record CRC may contain separators, so a part of it would survive its removal.
+  PatchRecord(request.draft.bytes.data(), {}, request.draft.crc);
   const auto message = DecodeMessage(request.draft.bytes, BodyCheck::kTrust);
   if (!message.ok()) return request.done(message.status().Annotate("decode the message to forward"));
   proto::SendMessageRequestHeader header;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/service/set_aside.h"
 #include "broker/timer/limits.h"
 #include "common/base/check.h"
 #include "common/base/injected_bug.h"
@@ -200,6 +201,15 @@ void TimerDelivery::AppendCopies() {
     const Job& job = batch_[i];
     if (!job.message) continue;
     const MessageView& record = job.message->view;
+    auto done = [receipts, i](Result<store::AppendReceipt> receipt) {
+      receipts->all[i] = std::move(receipt);
+      receipts->OnReceipt();
+    };
+    if (job.action == Action::kSetAside) {
+      ++receipts->outstanding;
+      SetAside(deps_.service, deps_.store, {record.log_offset, job.rejection}, std::move(done));
+      continue;
+    }
     auto append = MakeAppend(
         job.action == Action::kDeliver ? DeliveredCopy(record, job.to, now_ms) : RolledCopy(record), crc);
     if (!append.ok()) {
@@ -208,10 +218,7 @@ void TimerDelivery::AppendCopies() {
     }
     append->durability = store::Durability::kAppended;
     append->disk_budget = store::DiskBudget::kIncludeReserve;
-    append->done = [receipts, i](Result<store::AppendReceipt> receipt) {
-      receipts->all[i] = std::move(receipt);
-      receipts->OnReceipt();
-    };
+    append->done = std::move(done);
     appends.push_back(*std::move(append));
   }
   receipts->outstanding += appends.size();
@@ -236,12 +243,14 @@ void TimerDelivery::OnCopiesAppended(std::vector<Result<store::AppendReceipt>> r
       // A topic that no other broker serves must not block other topics.
       deps_.metrics.SetError(receipt.status());
       job.action = Action::kRetryLater;
-    } else if (receipt.status().code() == StatusCode::kInvalidArgument ||
-               BugInjected(Bug::kTimerDoneIfRejected)) {
-      deps_.metrics.RecordLost(job.entry.log_offset, receipt.status());
+    } else if (BugInjected(Bug::kTimerDoneIfRejected)) {
       job.action = Action::kNone;
     } else {
       error = receipt.status();
+      if (IsInvalidCopy(error)) {
+        job.action = Action::kSetAside;
+        job.rejection = error;
+      }
       continue;
     }
     job.message.reset();

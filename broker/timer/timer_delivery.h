@@ -76,12 +76,14 @@ class TimerDelivery final {
     kReappend,
     kPostpone,    // Hold the entry until it is due.
     kRetryLater,  // No other broker accepted it.
+    kSetAside,    // Its copy was invalid.
   };
   struct Job {
     TimerEntry entry;
     Action action = Action::kNone;
     std::optional<StoredMessage> message{};  // Held until its copy is stored.
     QueueKey to{};
+    Status rejection{};  // For kSetAside.
   };
   Status AddJob(const TimerEntry& entry, Action action);
   Result<bool> IsObsolete(const TimerEntry& entry, const MessageView& record, Action action) const;

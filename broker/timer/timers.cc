@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/message/admission.h"
 #include "broker/metadata/saves.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
@@ -552,7 +553,8 @@ void Timers::StoreRecall(RecallRequest pending, bool indexed) {
   recall.born_time = deps_.env.clock().Wall();
   recall.born_host = request.peer()->remote_host();
   recall.store_host = deps_.identity.store_host;
-  auto append = MakeAppend(std::move(recall), RecordCrcOf(*options));
+  const Status admitted = AdmitProperties(recall.properties, RecordCrcOf(*options));
+  auto append = admitted.ok() ? MakeAppend(std::move(recall), RecordCrcOf(*options)) : admitted;
   if (!append.ok()) {
     stored(-1);
     return net::ReplyError(request, ResponseCode::kIllegalOperation, "recall handle is invalid");

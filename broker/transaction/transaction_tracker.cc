@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/elected_durability/ack_gate.h"
+#include "broker/service/set_aside.h"
 #include "broker/transaction/transaction_messages.h"
 #include "broker/transaction/transaction_recovery.h"
 #include "common/base/injected_bug.h"
@@ -206,27 +207,26 @@ void TransactionTracker::Commit(const MessageView& message, OpenTransaction& hal
 
 void TransactionTracker::Append(PutMessage message, OpenTransaction& half,
                                 std::optional<net::ServerRequest> request) {
-  auto append = MakeAppend(std::move(message), record_crc_);
-  if (!append.ok()) {
-    deps_.env.log().Error("dropping a transactional message that does not fit in a record",
-                          {{"error", append.status().text()}});
-    MaybeReply(request, ResponseCode::kMessageIllegal, std::string(append.status().text()));
-    return EndTransaction(half, TransactionMetrics::End::kDiscarded);
-  }
   open_.Schedule(half, kNever);
   open_.SetAppending(half);
-  if (half.segment_expiring) append->disk_budget = store::DiskBudget::kIncludeReserve;
-  // The op message follows the copy in the log, so a crash loses the op message first.
-  append->durability = store::Durability::kAppended;
-  auto appended = term_lifetime_.GuardOn(deps_.executor,
-                                         [this, offset = half.offset](bool ok) { OnAppended(offset, ok); });
-  append->done = [appended = std::move(appended),
-                  request = std::move(request)](const Result<store::AppendReceipt>& receipt) mutable {
-    appended(receipt.ok());  // Before the reply, so that the producer no longer sees the transaction listed.
+  auto done = [appended = CopyCompletion(half),
+               request = std::move(request)](const store::AppendResult& receipt) mutable {
+    appended(receipt);  // Before the reply, so that the producer no longer sees the transaction listed.
     if (receipt.ok()) return MaybeReply(request, ResponseCode::kSuccess, {});
+    if (IsInvalidCopy(receipt.status())) {
+      return MaybeReply(request, ResponseCode::kMessageIllegal,
+                        StrCat("the message cannot be delivered, and becomes a dead letter of the group ",
+                               names::kUndeliverableGroup, ": ", receipt.status().text()));
+    }
     MaybeReply(request, ResponseCode::kServiceNotAvailable,
                StrCat("not committed yet; the broker will retry: ", receipt.status().text()));
   };
+  auto append = MakeAppend(std::move(message), record_crc_);
+  if (!append.ok()) return done(append.status());
+  if (half.segment_expiring) append->disk_budget = store::DiskBudget::kIncludeReserve;
+  // The op message follows the copy in the log, so a crash loses the op message first.
+  append->durability = store::Durability::kAppended;
+  append->done = std::move(done);
   pending_copy_bytes_ += append->draft.bytes.size();
   pending_copies_.push_back(*std::move(append));
   if (pending_copy_bytes_ >= kCopyBatchBytes) return Write();
@@ -242,11 +242,20 @@ void TransactionTracker::Write() {
   WriteOpMessage();
 }
 
-void TransactionTracker::OnAppended(int64_t offset, bool stored) {
+store::AppendCompletion TransactionTracker::CopyCompletion(const OpenTransaction& half) {
+  return term_lifetime_.GuardOn(deps_.executor,
+                                [this, offset = half.offset](const store::AppendResult& result) {
+                                  OnAppended(offset, result.status());
+                                });
+}
+
+void TransactionTracker::OnAppended(int64_t offset, const Status& status) {
   CHECK_ON(deps_.executor);
   OpenTransaction* const found = open_.Find(offset);
   ORBITMQ_CHECK(found != nullptr, "a transaction must not end while its copy is being appended");
   OpenTransaction& half = *found;
+  if (IsInvalidCopy(status)) return SetAside(deps_, *store_, {half.log_offset, status}, CopyCompletion(half));
+  const bool stored = status.ok();
   if (stored && half.committed) return EndTransaction(half, TransactionMetrics::End::kCommitted);
   if (stored) {
     // One copy covers all duplicates that are due to be discarded. A newer duplicate can still be committed.

@@ -65,7 +65,7 @@ class TransactionTracker final {
 
   // Replies to `request`, if given, with the result.
   void Commit(const MessageView& message, OpenTransaction& half, std::optional<net::ServerRequest> request);
-  // Ends the transaction once the message is in the log.
+  // Ends the transaction once the message is in the log, or its half message is set aside.
   void Append(PutMessage message, OpenTransaction& half, std::optional<net::ServerRequest> request);
   // A commit also ends the duplicates of `half`, so that a message stored twice is delivered once. A rollback
   // does not, because a duplicate may be the application's next attempt (decision 0118).
@@ -106,7 +106,8 @@ class TransactionTracker final {
   Status Recover(const std::atomic<bool>& keep_running, OpenTransactions& open) const;
   void AddNew(const NewHalf& half, std::string_view properties, MonoTime now);
   void CountAsOpen(OpenTransaction& half);
-  void OnAppended(int64_t offset, bool stored);
+  store::AppendCompletion CopyCompletion(const OpenTransaction& half);
+  void OnAppended(int64_t offset, const Status& status);
   void Remove(OpenTransaction& half, TransactionMetrics::End how);
   void WriteOpMessage();
   void OnOpMessageWritten(Result<store::AppendReceipt> receipt);

@@ -60,6 +60,8 @@ inline constexpr std::string_view kReviveGroup = "CID_RMQ_SYS_REVIVE_GROUP";
 // This group's offset records how far OrbitMQ has imported those checkpoints.
 inline constexpr std::string_view kReviveTakeoverGroup = "CID_RMQ_SYS_ORBITMQ_REVIVE";
 inline constexpr std::string_view kTransConsumerGroup = "CID_RMQ_SYS_TRANS";
+// OrbitMQ only: its dead letters are the delayed, timer and transactional messages that cannot be delivered.
+inline constexpr std::string_view kUndeliverableGroup = "CID_RMQ_SYS_ORBITMQ_UNDELIVERABLE";
 
 inline constexpr std::string_view kDefaultCluster = "DefaultCluster";
 inline constexpr std::string_view kDefaultRegion = "DefaultRegion";

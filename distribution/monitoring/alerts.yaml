@@ -159,6 +159,19 @@ groups:
             {{ $labels.topic }} and falling further behind.
           runbook: docs/operating/alerts.md#orbitmqconsumerlaggrowing
 
+      - alert: OrbitMQDeliveryOverdue
+        expr: >
+          max by (cluster, node_id) (
+            {__name__=~"rocketmq_(delay_dequeue|timer_dequeue|timer_enqueue)_latency_milliseconds"})
+          / 1000 > 2 * 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Delayed messages, timers or retries at {{ $labels.node_id }} are
+            {{ $value | humanizeDuration }} overdue.
+          runbook: docs/operating/alerts.md#orbitmqdeliveryoverdue
+
       - alert: OrbitMQDeadLetters
         expr: >
           increase(rocketmq_send_to_dlq_messages_total[10m]) > 0

@@ -61,6 +61,7 @@ orbitmq_test(NAME broker_features_test
     broker_fixture.cc
     clients/request_filters_test.cc
     clients/member_notifier_test.cc
+    message/admission_test.cc
     message/deduplicator_test.cc
     metadata/apache_store_test.cc
     metadata/derived_topics_test.cc
@@ -77,6 +78,7 @@ orbitmq_test(NAME broker_features_test
     requests/dead_letters_test.cc
     service/retention_hold_test.cc
     service/retention_poll_test.cc
+    service/set_aside_test.cc
     shared_limits_test.cc
     timer/timer_listing_test.cc
     timer/timer_rate_limiter_test.cc

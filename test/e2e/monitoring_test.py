@@ -224,7 +224,14 @@ def filling_disk_alerts(cluster):
     cluster.await_alert("OrbitMQDiskFilling", f"The disk of {address}:5557 is filling up: 8")
     cluster.fill_disk(0.88)
     cluster.await_alert("OrbitMQUnreadMessagesDeleted", "messages of plain before pull")
-    cluster.await_alert("OrbitMQStoreNotWritable", address, meanwhile=lambda: cluster.fill_disk(0.95))
+
+    def fill_with_a_delayed_message_pending():
+        with wire.Connection(cluster.group.master.broker) as connection:
+            connection.call(*wire.send_request("plain", b"overdue", {"DELAY": "2"}))
+        cluster.fill_disk(0.95)
+
+    cluster.await_alert("OrbitMQStoreNotWritable", address, meanwhile=fill_with_a_delayed_message_pending)
+    cluster.await_alert("OrbitMQDeliveryOverdue", "broker-a", meanwhile=fill_with_a_delayed_message_pending)
 
 
 def expiring_certificate_alerts(cluster):

@@ -159,7 +159,7 @@ def parked_pulls_with_expensive_filters(site):
                                                            expressionType="SQL92", **LONG_POLL))[0])
         succeeded(noisy.call(30, {"topic": "noisy", "queueId": 0}, timeout=TIMEOUT))
         for _ in range(30):
-            succeeded(wire.send(noisy, "noisy", b"x", {"a": "a" * 30_000}))
+            succeeded(wire.send(noisy, "noisy", b"x", {"a": "a" * 29_000}))
         time.sleep(2)  # The filters keep the broker busy for longer than this.
 
 

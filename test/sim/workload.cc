@@ -78,8 +78,7 @@ Message Workload::NewMessage(const char* topic) {
   message.properties["origin"] = "simulation";
   // Some messages have properties near the size limit. They must be retried, delayed and dead-lettered like
   // any other. Select them by number rather than by a random draw, so that regression seeds stay valid.
-  // Larger ones would skip their retries (docs/features/retries.md), which RetryDelayTest covers.
-  if (sent.number % 97 == 13) message.properties["filler"].assign(32'200 + sent.number % 250, 'f');
+  if (sent.number % 97 == 13) message.properties["filler"].assign(29'400 + sent.number % 250, 'f');
   world_.history.messages.push_back(std::move(sent));
   ++counters_.sent;
   return message;

@@ -50,6 +50,29 @@ class BrokerMetricsTest : public BrokerFixture {
   std::unique_ptr<Executor> scraper_io_ = scraper_.NewExecutor({"io", ExecutorKind::kIo});
 };
 
+TEST_F(BrokerMetricsTest, FullDisk_DelayedMessagesAndTimersAreOverdueUntilTheyAreDelivered) {
+  Start(WithExporter());
+  const auto overdue_s = [this](std::string_view name, std::string_view labels = {}) {
+    return ParseInt<int64_t>(Value(Get(), Series(name, labels))).value() / 1000;
+  };
+  const auto delays = [&] { return overdue_s("rocketmq_delay_dequeue_latency_milliseconds"); };
+  const auto timers = [&] {
+    return overdue_s("rocketmq_timer_dequeue_latency_milliseconds",
+                     R"(storage_type="local",storage_medium="disk")");
+  };
+  for (const char* properties : {"DELAY\0013\002", "TIMER_DELAY_SEC\00110\002"})
+    ASSERT_EQ(Send({.properties = properties}).code, ResponseCode::kSuccess);
+  EXPECT_EQ(delays() + timers(), 0);
+  broker_host_.disk.OccupyPercent(99);
+  Run(std::chrono::seconds(41));
+  EXPECT_GE(delays(), 30);
+  EXPECT_GE(timers(), 30);
+  broker_host_.disk.OccupyPercent(0);
+  Run(std::chrono::seconds(15));
+  EXPECT_EQ(delays() + timers(), 0);
+  EXPECT_EQ(PullAll("T").size(), 2u);
+}
+
 TEST_F(BrokerMetricsTest, Duplicates_AreCountedApartFromStoredMessages) {
   Start(WithExporter());
   ASSERT_EQ(CreateTopic("T", 1, 6, "+dedup.window=60").code, ResponseCode::kSuccess);

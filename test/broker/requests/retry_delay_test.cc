@@ -186,7 +186,8 @@ TEST_F(RetryDelayTest, SendBack_ProducerSetTheRetryTopic_RecordsTheRealTopic) {
   EXPECT_EQ(FindProperty(PullAll("%DLQ%G").at(0).properties, "RETRY_TOPIC"), "T");
 }
 
-// Properties that are `omitted` bytes below the size limit. The broker adds some properties of its own.
+// Properties that are `omitted` bytes below the capacity of a record. The broker adds some of its own, and
+// admits so many only in retry and dead-letter topics.
 std::string LongestProperties(size_t omitted) {
   const std::string name = "k\x01";
   return name + std::string(kPropertiesBytesMax - omitted - name.size(), 'v');
@@ -195,13 +196,14 @@ std::string LongestProperties(size_t omitted) {
 TEST_F(RetryDelayTest, SendBack_PropertiesAreFull_IsRetriedAndThenDeadLettered) {
   Start();
   size_t omitted = 0;
-  while (Send({.properties = LongestProperties(omitted)}).code != ResponseCode::kSuccess) ++omitted;
+  while (Send({.topic = "%DLQ%T", .properties = LongestProperties(omitted)}).code != ResponseCode::kSuccess)
+    ++omitted;
   ASSERT_LT(omitted, 200u);
-  ASSERT_EQ(SendBack(PullAll("T").at(0).log_offset, 1, 1).code, ResponseCode::kSuccess);
+  ASSERT_EQ(SendBack(PullAll("%DLQ%T").at(0).log_offset, 1, 1).code, ResponseCode::kSuccess);
   Run(milliseconds(1500));
   const auto retried = PullAll("%RETRY%G");
   ASSERT_EQ(retried.size(), 1u);
-  EXPECT_EQ(FindProperty(retried[0].properties, "RETRY_TOPIC"), "T");
+  EXPECT_EQ(FindProperty(retried[0].properties, "RETRY_TOPIC"), "%DLQ%T");
   EXPECT_EQ(FindProperty(retried[0].properties, "k")->size(), kPropertiesBytesMax - omitted - 2);
   ASSERT_EQ(SendBack(retried[0].log_offset, 1, 1).code, ResponseCode::kSuccess);
   EXPECT_EQ(PullAll("%DLQ%G").size(), 1u);
@@ -209,7 +211,8 @@ TEST_F(RetryDelayTest, SendBack_PropertiesAreFull_IsRetriedAndThenDeadLettered) 
 
 TEST_F(RetryDelayTest, SendBack_RetryWouldExceedPropertyLimit_IsDeadLetteredImmediately) {
   Start();
-  const std::string topic(127, 't');  // A retry adds the topic name to the properties.
+  const std::string topic =
+      "%DLQ%" + std::string(122, 't');  // A retry adds the topic name to the properties.
   size_t omitted = 0;
   while (Send({.topic = topic, .properties = LongestProperties(omitted)}).code != ResponseCode::kSuccess) {
     ++omitted;
@@ -232,14 +235,14 @@ TEST_F(RetryDelayTest, DelayLevel_PropertiesAreFull_AcceptedMessagesAreDelivered
       "DELAY\x01"
       "1\x02";
   size_t accepted = 0;
-  for (size_t omitted = 0; omitted < 160; omitted += 4) {
+  for (size_t omitted = 0; omitted < 200; omitted += 5) {
     const std::string properties = delay + LongestProperties(omitted + delay.size());
-    if (Send({.properties = properties}).code == ResponseCode::kSuccess) ++accepted;
+    if (Send({.topic = "%RETRY%G", .properties = properties}).code == ResponseCode::kSuccess) ++accepted;
   }
   EXPECT_GT(accepted, 0u);
   EXPECT_LT(accepted, 40u);
   Run(seconds(3));
-  EXPECT_EQ(*Pull().ext.Find("maxOffset"), std::to_string(accepted));
+  EXPECT_EQ(*Pull({.topic = "%RETRY%G"}).ext.Find("maxOffset"), std::to_string(accepted));
 }
 
 // The retry topic was created before the group's retryQueueNums was raised.

@@ -156,12 +156,13 @@ TEST_F(DelayRetentionTest, DelayedMessagesAndRetries_SurviveRetentionAndACrash_A
 TEST_F(DelayRetentionTest, PropertiesTooLargeForATimer_IsDeliveredEarly) {
   StartWith("", Small(Master()));
   SendArguments delayed = Delayed(2);
+  delayed.topic = "%RETRY%G";  // No other topic admits so many properties.
   AppendProperty(delayed.properties, "large", std::string(kPropertiesBytesMax - 200, 'x'));
   ASSERT_EQ(Send(delayed).code, ResponseCode::kSuccess);
   FillFirstSegment();
   ExpireFirstSegment(kMaster);
   ASSERT_TRUE(Eventually([&] { return !HasFirstSegment(kMaster); }));
-  EXPECT_EQ(MaxOffsetAt(kMaster, 0), 1);
+  EXPECT_EQ(PullAll("%RETRY%G").size(), 1u);
 }
 
 }  // namespace

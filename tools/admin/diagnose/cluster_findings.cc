@@ -177,6 +177,8 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
     for (Finding& finding : ExamineTimers(ParseTimerStats(broker.runtime), LocationOf(broker))) {
       findings.push_back(std::move(finding));
     }
+    for (Finding& finding : ExamineDelayedDelivery(broker, LocationOf(broker)))
+      findings.push_back(std::move(finding));
     if (const std::string duplicate_ids = ValueOf(broker.runtime, "equalClientIds"); !duplicate_ids.empty()) {
       Error(findings, LocationOf(broker),
             StrCat("members of a consumer group share a client id, so they consume the same queues and leave "

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "common/message/names.h"
 #include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {
@@ -29,7 +30,8 @@ TimerStats ParseTimerStats(const std::map<std::string, std::string>& runtime) {
           .out_per_second = ParseDouble(text("timerDequeueTps")).value_or(0),
           .problem = std::string(text("timerError")),
           .lost = number("timersLost"),
-          .rate_limit = number("timersRateLimit")};
+          .rate_limit = number("timersRateLimit"),
+          .delay_levels_behind_ms = number("delayLagMs")};
 }
 
 std::vector<Finding> ExamineTimers(const TimerStats& stats, const std::string& where) {
@@ -56,6 +58,26 @@ std::vector<Finding> ExamineTimers(const TimerStats& stats, const std::string& w
     findings.push_back(
         {Severity::kWarning, where, StrCat("lost ", Pluralize(stats.lost, "timer message"), " since startup"),
          "see the broker's log for the cause, check its store with mqstore verify, and resend the messages"});
+  }
+  return findings;
+}
+
+std::vector<Finding> ExamineDelayedDelivery(const BrokerSnapshot& broker, const std::string& where) {
+  std::vector<Finding> findings;
+  if (const int64_t lag_ms = ParseTimerStats(broker.runtime).delay_levels_behind_ms; lag_ms > kBehindMsMax) {
+    findings.push_back(
+        {Severity::kWarning, where,
+         StrCat("retries and messages with a delay level are ", lag_ms / 1000, " s overdue"),
+         "check the broker's log and disk; the messages are kept and delivery is retried automatically"});
+  }
+  const std::string topic = DlqTopic(names::kUndeliverableGroup);
+  if (broker.topics.contains(topic) && broker.id == kMasterId) {
+    findings.push_back(
+        {Severity::kWarning, where,
+         "delayed or transactional messages could not be delivered and were set aside",
+         StrCat("see mqadmin deadLetters -g CID_RMQ_SYS_ORBITMQ_UNDELIVERABLE, send them again "
+                "with shorter properties, and then delete the topic ",
+                topic)});
   }
   return findings;
 }

@@ -22,9 +22,12 @@ struct TimerStats {
   std::string problem{};  // Why the broker cannot deliver timer messages; empty if it can.
   int64_t lost = 0;
   int64_t rate_limit = 0;  // Messages per second, while the broker is throttling a burst.
+  int64_t delay_levels_behind_ms = 0;
 };
 
 TimerStats ParseTimerStats(const std::map<std::string, std::string>& runtime);
 std::vector<Finding> ExamineTimers(const TimerStats& stats, const std::string& where);
+// Reports overdue delay levels, and messages that the broker has set aside.
+std::vector<Finding> ExamineDelayedDelivery(const BrokerSnapshot& broker, const std::string& where);
 
 }  // namespace orbitmq::tools

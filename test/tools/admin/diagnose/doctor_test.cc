@@ -181,6 +181,22 @@ TEST(Doctor, TimersFarBehind_AreReportedIfAnyArePending) {
   EXPECT_EQ(FindingsText(snapshot), "");
 }
 
+TEST(Doctor, OverdueDelayLevel_IsReported) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  snapshot.brokers[0].runtime["delayLagMs"] = "2000";
+  EXPECT_EQ(FindingsText(snapshot), "");
+  snapshot.brokers[0].runtime["delayLagMs"] = "45000";
+  EXPECT_EQ(FindingsText(snapshot),
+            "W a 10.0.0.1:10911: retries and messages with a delay level are 45 s overdue\n");
+}
+
+TEST(Doctor, MessagesSetAside_AreReported) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  snapshot.brokers[0].topics["%DLQ%CID_RMQ_SYS_ORBITMQ_UNDELIVERABLE"] = {};
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "W a 10.0.0.1:10911: delayed or transactional messages could not",
+                      FindingsText(snapshot));
+}
+
 TEST(Doctor, UndeliverableTimers_ReportsCauseInsteadOfLateness) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.brokers[0].runtime.insert(
