@@ -315,6 +315,7 @@ void Http2Session::OnInput(std::string_view input) {
 
 void Http2Session::OnHeader(Stream& stream, std::string_view name, std::string_view value) {
   stream.metadata_bytes += name.size() + value.size() + kHeaderOverheadBytes;
+  if (stream.status) return;
   if (name == ":path") {
     const auto found = std::ranges::find(service_->methods, value, &GrpcMethod::path);
     if (found == service_->methods.end()) return;
@@ -332,6 +333,7 @@ void Http2Session::OnHeader(Stream& stream, std::string_view name, std::string_v
 }
 
 void Http2Session::OnHeadersEnd(Stream& stream) {
+  if (stream.status) return;
   received_on_.push_back(stream.id);
   if (stream.metadata_bytes > limits::kGrpcMetadataBytesMax) {
     Finish(stream.id, GrpcStatus::kResourceExhausted,

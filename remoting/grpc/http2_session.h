@@ -25,6 +25,8 @@ namespace orbitmq::net {
 //    does not block the other calls of the connection.
 // 3. A bad call ends with a gRPC status. A violation of HTTP/2 ends the stream or the connection, as nghttp2
 //    decides.
+// 4. A stream can get its status at any point of its request, even between two headers. The rest of the
+//    request is then discarded.
 class Http2Session final : public ProtocolSession, public std::enable_shared_from_this<Http2Session> {
  public:
   // Each message is preceded by a compression flag and its length.

@@ -4,11 +4,12 @@ if(NOT ORBITMQ_FUZZERS)
 endif()
 
 # Coverage feedback for the code under test. Only the protocol library traces comparisons, because the
-# simulations in this build also use the other two libraries and would slow down.
+# simulations in this build also use the other libraries and would slow down.
 set(_feedback -fsanitize-coverage=inline-8bit-counters,pc-table)
 target_compile_options(orbitmq_common PRIVATE ${_feedback})
 target_compile_options(orbitmq_store PRIVATE ${_feedback})
 target_compile_options(orbitmq_protocol PRIVATE ${_feedback},trace-cmp)
+target_compile_options(orbitmq_remoting PRIVATE ${_feedback})
 target_compile_options(orbitmq_grpc PRIVATE ${_feedback})
 
 add_library(orbitmq_fuzz_driver OBJECT fuzz_driver.cc)
@@ -41,5 +42,6 @@ orbitmq_fuzz(NAME command_fuzz SRCS command_fuzz.cc DEPS remoting protocol golde
 orbitmq_fuzz(NAME bodies_fuzz SRCS bodies_fuzz.cc DEPS protocol golden RUNS 5000)
 orbitmq_fuzz(NAME protobuf_fuzz SRCS protobuf_fuzz.cc DEPS broker grpc RUNS 20000)
 orbitmq_fuzz(NAME http2_fuzz SRCS http2_fuzz.cc DEPS grpc sim RUNS 3000)
+orbitmq_fuzz(NAME server_fuzz SRCS server_fuzz.cc DEPS grpc sim RUNS 500)
 orbitmq_fuzz(NAME recovery_fuzz SRCS recovery_fuzz.cc store_fields.cc DEPS store sim RUNS 500)
 target_link_libraries(recovery_fuzz PRIVATE GTest::gtest)

@@ -206,6 +206,22 @@ TEST_F(GrpcHostilePeerTest, StreamsWithoutAnyData_CountToo) {
             1000);
 }
 
+// The session gets its input in pieces, and checks its budget after each. Most pieces end inside a header
+// block.
+TEST_F(GrpcHostilePeerTest, CallsThatAreRejectedBetweenTheirHeaders_DoNotCrashTheBroker) {
+  for (const char* method : {"SendMessage", "Telemetry"}) {
+    std::string calls = http2::Preface();
+    for (uint32_t stream = 1; stream < 4000; stream += 2) {
+      calls += http2::Frame(http2::kHeaders, http2::kEndHeaders, stream,
+                            http2::RequestFields(stream < 2000 ? "SendMessage" : method));
+    }
+    const auto raw = Connect();
+    raw->Send(calls);
+    EXPECT_NE(raw->received().size(), 0u);
+    EXPECT_FALSE(raw->closed());
+  }
+}
+
 TEST_F(GrpcHostilePeerTest, ClientThatNeverReads_IsDisconnected_AndItsMessagesAreRedelivered) {
   const std::string packed = Compress(std::string(700'000, 'x'), Compression::kZstd).value();
   for (int i = 0; i < 10; ++i) Send({.body = packed, .sys_flag = WithCompression(0, Compression::kZstd)});
