@@ -44,9 +44,10 @@ const OptionTable<TlsServerSettings>& TlsServerOptionTable() {
           TextOption<&S::protocols>("tls.protocols", Reload::kNo,
                                     "Allowed TLS versions, separated by commas: TLSv1.2, TLSv1.3. If empty, "
                                     "both. Older ones are never allowed."),
-          TextOption<&S::ciphers>("tls.ciphers", Reload::kNo,
-                                  "Allowed cipher suites, separated by commas, with their standard or "
-                                  "OpenSSL names. If empty, OpenSSL's defaults."),
+          TextOption<&S::ciphers>(
+              "tls.ciphers", Reload::kNo,
+              "Allowed cipher suites, separated by commas, with their standard or "
+              "OpenSSL names. If empty, the server accepts only suites with forward secrecy and AEAD."),
           BoolOption<&S::client_enable>(
               "tls.enable", Reload::kNo,
               "Use TLS for outgoing connections, such as a broker's connections to "

@@ -23,7 +23,8 @@ struct TlsOptions {
   // Server: generate a self-signed certificate if no files are set (Apache's test mode).
   bool test_mode_self_signed = false;
   bool peer_certificate_optional = false;  // Server: verify_peer applies only to a client that presents one.
-  // Comma-separated lists, as in Apache's tls.protocols and tls.ciphers. Empty means the defaults.
+  // Comma-separated lists, as in Apache's tls.protocols and tls.ciphers. Empty means OpenSSL's defaults, of
+  // which a server accepts only the suites with forward secrecy and AEAD.
   std::string protocols{};
   std::string ciphers{};
 };

@@ -139,6 +139,19 @@ Status RestrictCiphers(SSL_CTX* context, std::string_view list, TlsVersions& ver
   return {};
 }
 
+// Filters OpenSSL's defaults instead of replacing them, so that the system's policy still applies.
+void KeepOnlyStrongCiphers(SSL_CTX* context) {
+  std::vector<std::string> strong;
+  const auto* known = SSL_CTX_get_ciphers(context);
+  for (int i = 0; i < sk_SSL_CIPHER_num(known); ++i) {
+    const SSL_CIPHER* cipher = sk_SSL_CIPHER_value(known, i);
+    if (SSL_CIPHER_get_kx_nid(cipher) == NID_kx_ecdhe && SSL_CIPHER_is_aead(cipher) == 1)
+      strong.emplace_back(SSL_CIPHER_get_name(cipher));
+  }
+  if (SSL_CTX_set_cipher_list(context, Join(strong, ":").c_str()) != 1)
+    SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+}
+
 Result<SslContextPtr> NewContext(const SSL_METHOD* method, const TlsOptions& options) {
   SslContextPtr context(SSL_CTX_new(method));
   if (context == nullptr) {
@@ -173,6 +186,7 @@ Result<SslContextPtr> LoadServerContext(const TlsOptions& options) {
   ERR_clear_error();
   auto context = NewContext(TLS_server_method(), options);
   if (!context.ok()) return context;
+  if (IsBlank(options.ciphers)) KeepOnlyStrongCiphers(context->get());
   SSL_CTX_set_alpn_select_cb(context->get(), &SelectProtocol, nullptr);
   SSL_CTX_set_max_cert_list(context->get(), kClientCertificatesBytesMax);
   Status status = LoadIdentity(context->get(), options);

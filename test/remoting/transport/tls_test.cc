@@ -30,12 +30,14 @@ class Certificates final {
     directory_ = pattern;
     std::ofstream(Path("names")) << "subjectAltName=DNS:localhost,IP:127.0.0.1\n";
     const std::string key = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 ";
-    generated_ = Run(key + "-x509 -subj /CN=ca -keyout ca.key -out ca.pem") &&
-                 Run(key + "-x509 -subj /CN=other -keyout other.key -out other.pem") &&
-                 Run(key + "-subj /CN=server -keyout server.key -out server.csr") &&
-                 Run("openssl x509 -req -in server.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 2 "
-                     "-extfile names -out server.pem") &&
-                 Run("openssl ec -in server.key -aes128 -passout pass:secret -out locked.key");
+    generated_ =
+        Run(key + "-x509 -subj /CN=ca -keyout ca.key -out ca.pem") &&
+        Run(key + "-x509 -subj /CN=other -keyout other.key -out other.pem") &&
+        Run(key + "-subj /CN=server -keyout server.key -out server.csr") &&
+        Run("openssl x509 -req -in server.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 2 "
+            "-extfile names -out server.pem") &&
+        Run("openssl req -newkey rsa:2048 -nodes -x509 -subj /CN=rsa -keyout rsa.key -out rsa.pem") &&
+        Run("openssl ec -in server.key -aes128 -passout pass:secret -out locked.key");
   }
   ~Certificates() {
     std::error_code ignored;
@@ -62,6 +64,18 @@ class TlsTest : public RpcTest {
     auto context = TlsContext::NewServer(options);
     EXPECT_TRUE(context.ok()) << context.status().ToString();
     return context.ok() ? *context : nullptr;
+  }
+  bool Connects(const char* protocols, const char* ciphers) {
+    TlsOptions own;
+    own.verify_peer = false;
+    own.protocols = protocols;
+    own.ciphers = ciphers;
+    RpcClientOptions client = QuickClient();
+    client.tls = TlsContext::NewClient(own).value();
+    Client(client);
+    const bool connected = EchoAt("localhost").ok();
+    ShutdownClient();
+    return connected;
   }
   static RpcClientOptions TlsClient(const std::string& ca, bool verify = true) {
     TlsOptions options;
@@ -252,23 +266,28 @@ TEST_F(TlsTest, ProtocolsAndCiphers_AreEnforced) {
   TlsOptions options = ServerFiles();
   options.ciphers = "TLS_AES_256_GCM_SHA384";
   StartServer({.listen = {{"0.0.0.0", 0}}, .tls = Server(options)});
-  const auto connects = [this](const char* protocols, const char* ciphers) {
-    TlsOptions own;
-    own.verify_peer = false;
-    own.protocols = protocols;
-    own.ciphers = ciphers;
-    RpcClientOptions client = QuickClient();
-    client.tls = TlsContext::NewClient(own).value();
-    Client(client);
-    const bool connected = EchoAt("localhost").ok();
-    ShutdownClient();
-    return connected;
-  };
-  EXPECT_TRUE(connects("", ""));
-  EXPECT_FALSE(connects("TLSv1.2", ""));
-  EXPECT_FALSE(connects("TLSv1.3", "TLS_AES_128_GCM_SHA256"));
+  EXPECT_TRUE(Connects("", ""));
+  EXPECT_FALSE(Connects("TLSv1.2", ""));
+  EXPECT_FALSE(Connects("TLSv1.3", "TLS_AES_128_GCM_SHA256"));
   options.ciphers = "TLS_AES_256_GCM_SHA384,TLS_AES_128_GCM";
   EXPECT_FALSE(TlsContext::NewServer(options).ok());
+}
+
+TEST_F(TlsTest, DefaultCiphers_HaveForwardSecrecyAndAead) {
+  TlsOptions options;
+  options.certificate_path = Path("rsa.pem");
+  options.private_key_path = Path("rsa.key");
+  StartServer({.listen = {{"0.0.0.0", 0}}, .tls = Server(options)});
+  EXPECT_TRUE(Connects("TLSv1.2", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256")) << "every Java 8 has this one";
+  EXPECT_FALSE(Connects("TLSv1.2", "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256"));
+  EXPECT_FALSE(Connects("TLSv1.2", "TLS_RSA_WITH_AES_128_GCM_SHA256"));
+}
+
+TEST_F(TlsTest, WeakCipher_CanBeEnabled) {
+  TlsOptions options = ServerFiles();
+  options.ciphers = "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256";
+  StartServer({.listen = {{"0.0.0.0", 0}}, .tls = Server(options)});
+  EXPECT_TRUE(Connects("TLSv1.2", ""));
 }
 
 TEST_F(TlsTest, BadFiles_ErrorNamesFile) {
