@@ -376,14 +376,14 @@ void PatchRecord(char* record, const RecordPlacement& placement, RecordCrc crc) 
 
 RecordCrcCheck CheckRecordCrc(std::string_view record, const MessageView& view) {
   const std::string_view properties = view.properties;
-  if (!EndsInCrc(properties)) {
-    return CrcOverhead(properties) == 0 ? RecordCrcCheck::kNoSpace : RecordCrcCheck::kAbsent;
-  }
+  const bool full = CrcOverhead(properties) == 0;
+  if (!EndsInCrc(properties)) return full ? RecordCrcCheck::kNoSpace : RecordCrcCheck::kAbsent;
   char expected[kCrcDigits];
   PutDigits(expected, BodyCrc(record.substr(0, record.size() - kRecordCrcBytes)));
   const std::string_view digits = properties.substr(properties.size() - kCrcDigits - 1, kCrcDigits);
-  return digits == std::string_view(expected, kCrcDigits) ? RecordCrcCheck::kMatches
-                                                          : RecordCrcCheck::kDiffers;
+  if (digits == std::string_view(expected, kCrcDigits)) return RecordCrcCheck::kMatches;
+  // If a producer's full properties ended like a record CRC, 0.1.0 stored them with wrong digits.
+  return full ? RecordCrcCheck::kNoSpace : RecordCrcCheck::kDiffers;
 }
 
 void AppendBatchEntry(const BatchEntry& entry, std::string& out) {

@@ -158,7 +158,7 @@ void PatchRecord(char* record, const RecordPlacement& placement, RecordCrc crc);
 // The result of checking the CRC at the end of a record that DecodeMessage accepted.
 enum class RecordCrcCheck : uint8_t {
   kAbsent,   // The record does not end with the CRC property.
-  kNoSpace,  // Absent because the properties are too long for AppendRecord to add it.
+  kNoSpace,  // Absent or wrong, in properties that may have been too long for AppendRecord to add it.
   kMatches,
   kDiffers,
 };

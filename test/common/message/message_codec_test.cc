@@ -297,6 +297,19 @@ TEST(RecordCrc, PropertiesFull_MessageIsAcceptedWithoutCrc) {
   }
 }
 
+TEST(RecordCrc, FullPropertiesThatEndLikeOne_GetARealOne_AndAreNotCorruptWithoutIt) {
+  RecordFields fields = HiFields();
+  const std::string properties =
+      "k\x01" + std::string(kPropertiesBytesMax - 30, 'v') + "\x02__CRC32#\x01" + "0000000000\x02";
+  fields.properties = properties;
+  // The second record is like one of release 0.1.0.
+  for (const RecordCrc crc : {RecordCrc::kWhole, RecordCrc::kNone}) {
+    const std::string record = EncodeAt(fields, {{5}, {1000}, FromEpochMillis(1)}, crc);
+    EXPECT_EQ(CheckRecordCrc(record, DecodeMessage(record, BodyCheck::kVerifyCrc).value()),
+              crc == RecordCrc::kWhole ? RecordCrcCheck::kMatches : RecordCrcCheck::kNoSpace);
+  }
+}
+
 TEST(RecordCrc, CrcProperty_IsCheckedOnlyInLastPosition) {
   RecordFields fields = HiFields();
   const struct {

@@ -162,7 +162,7 @@ TEST_F(ArchiveRequestsTest, BatchEntry_ResemblesARecordCrc_IsNotTakenForCorrupti
   options_.max_message_size = 48 << 10;
   options_.mapped_file_size_commit_log = 256 << 10;
   StartTiered("");
-  const std::string padding(kPropertiesBytesMax - 30, 'x');
+  const std::string padding(29'000, 'x');
   std::string batch;
   AppendBatchEntry({0, "a", "p\1" + padding + "\2__CRC32#\1\2name\1text\2"}, batch);
   ASSERT_EQ(Send({.body = batch, .batch = true}).code, 0);
