@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Adds TLS, access control, synchronous flushing and the console to compose.replicas.yaml:
+# Adds TLS, access control, the production settings and the console to compose.replicas.yaml:
 #   docker compose -f compose.replicas.yaml -f compose.secured.yaml up -d --wait
 name: orbitmq-secured
 
@@ -26,6 +26,8 @@ x-broker: &broker
   environment:
     <<: *environment
     ORBITMQ_SET_FLUSH_DISK_TYPE: SYNC_FLUSH
+    ORBITMQ_SET_CLEAN_FILE_FORCIBLY_ENABLE: "false"
+    ORBITMQ_SET_AUTO_CREATE_TOPIC_ENABLE: "false"
 
 x-tool: &tool
   image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}

@@ -461,6 +461,24 @@ def compose_secured_serves_only_its_users(fixture):
 
 
 @case
+def production_settings_are_equal(_):
+    """The chart and the secured Compose file have the broker options that initCluster generates."""
+    template = (DISTRIBUTION / "cluster/all-brokers.conf").read_text()
+    wanted = dict(re.findall(r"(?m)^(\w+)=(.*)$", template))
+    del wanted["brokerClusterName"]
+    values = yaml.safe_load((DISTRIBUTION / "helm/orbitmq/values.yaml").read_text())
+    in_chart = {key: json.dumps(value).strip('"') for key, value in values["broker"]["options"].items()}
+    assert in_chart == wanted, in_chart
+    variables = {"ORBITMQ_SET_" + re.sub(r"(?<=[a-z])(?=[A-Z])", "_", key).upper(): value
+                 for key, value in wanted.items()}
+    project = merge_compose(*(read_compose(f"compose.{name}.yaml", {"ORBITMQ_HOST": HOST})
+                              for name in ("replicas", "secured")))
+    for number in range(3):
+        environment = project["services"][f"broker-{number}"]["environment"]
+        assert {name: environment.get(name) for name in variables} == variables, environment
+
+
+@case
 def chart_rejects_bad_values(_):
     for setting, message in (
             ("brokers.replicas=3", "brokers"), ("broker.replicas=2", "replicas"),

@@ -23,6 +23,7 @@ broker:
   options:
     flushDiskType: SYNC_FLUSH
     minInSyncReplicas: 2
+    cleanFileForciblyEnable: false
     autoCreateTopicEnable: false
   # Further variables, as in a container. Use them for options that come from a Secret.
   env: []
