@@ -138,6 +138,7 @@ orbitmq_module(NAME broker
     replication/record_assembler.cc
     requests/assignment_handler.cc
     requests/client_handler.cc
+    requests/light_queue_admission.cc
     requests/offset_handler.cc
     requests/pull_handler.cc
     requests/query_handler.cc

@@ -337,8 +337,8 @@ auto MemberCheckOf(const AccessControl* access) {
 Handlers::Handlers(const Dependencies& p)
     : put(PutContextOf(p.options, p.env.clock())),
       reads(p.options, p.store, p.read_pool, p.limits[Limit::kQueuedRequests]),
-      send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.store, p.stats, p.limits, put,
-            p.dedup_executor}),
+      send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.clients.requesters(), p.store,
+            p.stats, p.limits, put, p.dedup_executor}),
       pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, reads, p.parked_requests, p.store,
             p.stats, p.replica.replicas, p.limits[Limit::kParkedRequests]}),
       offsets({p.options, p.topics, p.groups, p.offsets, p.clients, p.store,

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "broker/access/change_description.h"
-#include "broker/config/limits.h"
 #include "common/base/strings.h"
 #include "remoting/access/security_warnings.h"
 #include "remoting/protocol/bodies/security/stored_users.h"
@@ -55,14 +54,9 @@ std::vector<std::string> RepresentativeNames(const User& user, net::ResourceType
 // revocation closes the connection.
 class AccessControl::Sender final : public net::Principal {
  public:
-  Sender(AccessControl& owner, UserRef user, const HostAddress& host, uint64_t peer_id,
-         bool forwarded = false, Login::Password password = Login::Password::kUnknown)
-      : owner_(owner),
-        user_(std::move(user)),
-        host_(host),
-        peer_id_(peer_id),
-        forwarded_(forwarded),
-        password_(password) {}
+  Sender(AccessControl& owner, UserRef user, const HostAddress& host, bool forwarded = false,
+         Login::Password password = Login::Password::kUnknown)
+      : owner_(owner), user_(std::move(user)), host_(host), forwarded_(forwarded), password_(password) {}
 
   const std::string& user() const override { return user_->name; }
   bool is_super_user() const override { return user_->super_user; }
@@ -97,26 +91,6 @@ class AccessControl::Sender final : public net::Principal {
   void AuditChange(net::ServerRequest& request, std::string resource, std::string detail) const override {
     owner_.audit_->RecordWhenAnswered(owner_.kind_of_(request.command().code), request, this,
                                       {std::move(resource), std::move(detail)});
-  }
-
-  Status CheckClientId(int32_t code, std::string_view client_id) const override {
-    if (!owner_.options_.authentication_enabled) return {};
-    using Binding = UserConnections::Binding;
-    UserConnections& connections = owner_.connections_;
-    Binding binding = Binding::kBound;
-    if (code == proto::RequestCode::kHeartBeat) {
-      binding = connections.Bind(client_id, peer_id_, user());
-    } else if (connections.BelongsToOther(client_id, peer_id_, user())) {
-      binding = Binding::kBelongsToOther;
-    }
-    // A proxy is a super user that acts for many clients.
-    if (binding == Binding::kBound || user_->super_user) return {};
-    return owner_.Deny(
-        {code, user(), host_}, nullptr,
-        binding == Binding::kTooMany
-            ? StrCat("A connection may have at most ", limits::kClientIdsPerConnectionMax, " client ids.")
-            : StrCat("The client id ", Printable(client_id),
-                     " belongs to another user. Give each client a unique instance name."));
   }
 
   bool IsUnrestricted(int32_t code) const {
@@ -154,7 +128,6 @@ class AccessControl::Sender final : public net::Principal {
   AccessControl& owner_;
   const UserRef user_;
   const HostAddress host_;
-  const uint64_t peer_id_;
   const bool forwarded_;
   const Login::Password password_;
 };
@@ -231,7 +204,7 @@ Result<net::PrincipalRef> AccessControl::AuthenticateCall(const net::Authenticat
     return net::PrincipalRef();
   }
   if (previous != nullptr && static_cast<const Sender&>(*previous).entry() == *user) return previous;
-  return net::PrincipalRef(std::make_shared<const Sender>(*this, *std::move(user), host, claim.peer.id()));
+  return net::PrincipalRef(std::make_shared<const Sender>(*this, *std::move(user), host));
 }
 
 Status AccessControl::AuthorizeCall(const net::Principal& caller, const net::RequestKind& kind,
@@ -317,8 +290,8 @@ Status AccessControl::Authenticate(const net::ServerRequest& request, net::Princ
     if (login.IsRevokedBy(users_.Find(user->name).get()))
       return NotAuthenticated(StrCat("User:", user->name, " has just been changed. Retry the request."));
   }
-  principal = std::make_shared<const Sender>(*this, std::move(user), host, peer.id(),
-                                             forwarded_for.has_value(), password);
+  principal =
+      std::make_shared<const Sender>(*this, std::move(user), host, forwarded_for.has_value(), password);
   return {};
 }
 

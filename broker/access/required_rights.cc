@@ -72,7 +72,9 @@ Result<Rights> RequiredRights::OfRequest(const net::RequestKind& kind,
     case proto::RequestCode::kSendMessage:
     case proto::RequestCode::kSendMessageV2:
     case proto::RequestCode::kSendBatchMessage:
-      if (light_queues_enabled_) AddLightQueues(request, rights);
+      // A retry keeps the list of its original's light queues, but enters none of them.
+      if (light_queues_enabled_ && !std::ranges::any_of(subjects->topics, IsRetryTopic))
+        AddLightQueues(request, rights);
       break;
     case proto::RequestCode::kSendReplyMessage:
     case proto::RequestCode::kSendReplyMessageV2:

@@ -3,8 +3,6 @@
 
 #include <utility>
 
-#include "broker/config/limits.h"
-
 namespace orbitmq::broker {
 
 bool Login::IsRevokedBy(const User* now) const {
@@ -26,13 +24,7 @@ void UserConnections::Add(const std::shared_ptr<net::Peer>& peer, const Login& l
 void UserConnections::Remove(uint64_t peer_id) {
   const MutexLock lock(mutex_);
   close_deadlines_.erase(peer_id);
-  const auto removed = connections_.extract(peer_id);
-  if (removed.empty()) return;
-  for (const std::string& client_id : removed.mapped().client_ids) {
-    const auto owners = owners_.find(client_id);
-    owners->second.erase(peer_id);
-    if (owners->second.empty()) owners_.erase(owners);
-  }
+  connections_.erase(peer_id);
 }
 
 void UserConnections::DeferClose(uint64_t peer_id) {
@@ -70,35 +62,6 @@ std::vector<std::shared_ptr<net::Peer>> UserConnections::TakeOverdue(MonoTime no
     it = close_deadlines_.erase(it);
   }
   return peers;
-}
-
-bool UserConnections::HasOtherOwner(std::string_view client_id, uint64_t peer_id,
-                                    std::string_view user) const {
-  const auto owners = owners_.find(client_id);
-  if (owners == owners_.end()) return false;
-  // All connections of an id have the same user, so the first other connection decides.
-  for (const auto& [id, owner] : owners->second) {
-    if (id != peer_id) return owner != user;
-  }
-  return false;
-}
-
-bool UserConnections::BelongsToOther(std::string_view client_id, uint64_t peer_id,
-                                     std::string_view user) const {
-  const MutexLock lock(mutex_);
-  return HasOtherOwner(client_id, peer_id, user);
-}
-
-UserConnections::Binding UserConnections::Bind(std::string_view client_id, uint64_t peer_id,
-                                               const std::string& user) {
-  const MutexLock lock(mutex_);
-  if (HasOtherOwner(client_id, peer_id, user)) return Binding::kBelongsToOther;
-  auto& client_ids = connections_[peer_id].client_ids;
-  if (client_ids.size() == limits::kClientIdsPerConnectionMax && !client_ids.contains(client_id))
-    return Binding::kTooMany;
-  client_ids.emplace(client_id);
-  owners_[std::string(client_id)][peer_id] = user;
-  return Binding::kBound;
 }
 
 }  // namespace orbitmq::broker

@@ -4,9 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "broker/metadata/user_table.h"
@@ -27,13 +25,13 @@ struct Login {
   Password password = Password::kUnknown;
 };
 
-// Tracks which users have authenticated on which connections, and which user owns each client id.
+// Tracks which users have authenticated on which connections.
 //
 // Threads: any; one leaf lock. Remove must be the last call for a connection.
 class UserConnections final {
  public:
   void Add(const std::shared_ptr<net::Peer>& peer, const Login& login);
-  // Called when the connection closes. Releases its client ids.
+  // Called when the connection closes.
   void Remove(uint64_t peer_id);
   // From now on, ConnectionsToClose does not return the connection, and TakeOverdue returns it instead once
   // `deferred_until` has passed.
@@ -43,27 +41,17 @@ class UserConnections final {
                                                              MonoTime deferred_until);
   std::vector<std::shared_ptr<net::Peer>> TakeOverdue(MonoTime now);
 
-  // Whether another connection has bound the client id to another user.
-  bool BelongsToOther(std::string_view client_id, uint64_t peer_id, std::string_view user) const;
-  enum class Binding : uint8_t { kBound, kBelongsToOther, kTooMany };
-  Binding Bind(std::string_view client_id, uint64_t peer_id, const std::string& user);
-
  private:
   struct Connection {
     std::weak_ptr<net::Peer> peer;
     bool defer_close = false;
     bool revoked = false;  // It logged in again after a revocation, before ConnectionsToClose was called.
     std::map<std::string, Login> logins;  // The latest of each user.
-    std::set<std::string, std::less<>> client_ids;
   };
-  bool HasOtherOwner(std::string_view client_id, uint64_t peer_id, std::string_view user) const
-      ORBITMQ_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
   std::map<uint64_t, Connection> connections_ ORBITMQ_GUARDED_BY(mutex_);
   std::map<uint64_t, MonoTime> close_deadlines_ ORBITMQ_GUARDED_BY(mutex_);
-  // By client id, then by connection. A client has several connections while it reconnects.
-  std::map<std::string, std::map<uint64_t, std::string>, std::less<>> owners_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace orbitmq::broker

@@ -8,10 +8,11 @@ namespace orbitmq::broker {
 
 std::vector<ClientEntry> OnePerClient(std::vector<ClientEntry> entries) {
   std::vector<ClientEntry> clients;
-  std::map<std::string, size_t> index_by_id;
+  std::map<std::pair<std::string, std::string>, size_t> index_by_name;
   for (ClientEntry& entry : entries) {
+    const std::pair<std::string, std::string> name(entry.user(), entry.client_id);
     const size_t index =
-        entry.grpc ? index_by_id.emplace(entry.client_id, clients.size()).first->second : clients.size();
+        entry.grpc ? index_by_name.emplace(name, clients.size()).first->second : clients.size();
     if (index == clients.size()) {
       clients.push_back(std::move(entry));
       continue;

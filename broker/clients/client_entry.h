@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/clock.h"
@@ -13,6 +14,9 @@ namespace orbitmq::broker {
 
 // A client, as described by its last heartbeat.
 struct ClientEntry {
+  // Empty without authentication. Different users' clients may have the same id.
+  std::string_view user() const { return principal == nullptr ? std::string_view() : principal->user(); }
+
   std::shared_ptr<net::Peer> peer;
   std::string client_id;
   proto::Language language = proto::Language::kUnknown;

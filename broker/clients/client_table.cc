@@ -51,7 +51,7 @@ void ClientTable::UnindexMembership(uint64_t peer_id, std::string_view group) {
 
 ClientTable::Membership ClientTable::RegisterProducer(const std::string& group, ClientEntry client) {
   const uint64_t id = client.peer->id();
-  requesters_.Register(client.client_id, client.peer);
+  requesters_.Register(client);
   {
     Shard& shard = ShardOf(group);
     MutexLock lock(shard.mutex);
@@ -105,10 +105,7 @@ ClientTable::MemberSubscriptions ClientTable::ParseSubscriptions(const proto::Co
     return subscription.entry->data.topic;
   };
   std::ranges::stable_sort(announced, {}, topic);
-  const auto same = [topic](const MemberSubscription& subscription, const MemberSubscription& other) {
-    return topic(subscription) == topic(other);
-  };
-  announced.erase(std::unique(announced.begin(), announced.end(), same), announced.end());
+  announced.erase(std::ranges::unique(announced, {}, topic).begin(), announced.end());
   return announced;
 }
 
@@ -511,14 +508,15 @@ std::vector<std::shared_ptr<net::Peer>> ClientTable::RebalancingMembers(std::str
   return members;
 }
 
-std::optional<ClientEntry> ClientTable::FindMember(std::string_view group, std::string_view client_id) const {
+std::optional<ClientEntry> ClientTable::FindMember(std::string_view group, std::string_view client_id,
+                                                   std::optional<std::string_view> user) const {
   const Shard& shard = ShardOf(group);
   MutexLock lock(shard.mutex);
   const auto found = shard.consumers.find(group);
   if (found == shard.consumers.end()) return std::nullopt;
   std::optional<ClientEntry> unreachable;
   for (const auto& [id, member] : found->second.members) {
-    if (member.client.client_id != client_id) continue;
+    if (member.client.client_id != client_id || (user && member.client.user() != *user)) continue;
     if (member.client.reachable) return member.client;
     unreachable = member.client;
   }

@@ -109,7 +109,9 @@ class ClientTable final {
   // Whether the group is online and consists of clustering push consumers. Others may store offsets
   // elsewhere.
   bool CommitsToBroker(std::string_view group) const;
-  std::optional<ClientEntry> FindMember(std::string_view group, std::string_view client_id) const;
+  // Without `user`, the member may be any user's.
+  std::optional<ClientEntry> FindMember(std::string_view group, std::string_view client_id,
+                                        std::optional<std::string_view> user = {}) const;
   // Two processes in one group with the same client id. Both consume the same queues and leave other queues
   // unassigned. A reconnected client is not reported, because heartbeats on its old connection stop.
   struct DuplicateId {
@@ -121,7 +123,7 @@ class ClientTable final {
   std::vector<DuplicateId> FindDuplicateIds() const;
   // nullopt if no member is online.
   std::optional<ConsumerGroupDetails> Details(std::string_view group) const;
-  const Requesters& requesters() const { return requesters_; }
+  Requesters& requesters() { return requesters_; }
   std::vector<ClientEntry> Producers(std::string_view group) const;
   std::map<std::string, std::vector<ClientEntry>> AllProducers() const;
   std::map<std::string, ConsumerGroupDetails> AllConsumers() const;

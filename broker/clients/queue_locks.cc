@@ -27,10 +27,9 @@ std::set<MessageQueue> QueueLocks::Lock(std::string_view group, std::string_view
   auto& held = groups_[std::string(group)];
   for (const MessageQueue& queue : queues) {
     const auto found = held.find(queue);
-    const bool held_by_other = found != held.end() && found->second.client_id != client_id &&
-                               now - found->second.renewed_at <= kLease;
-    if (held_by_other) continue;
-    if (found != held.end() && found->second.client_id == client_id) {
+    const bool own = found != held.end() && found->second.IsHeldBy(client_id, holder);
+    if (!own && found != held.end() && now - found->second.renewed_at <= kLease) continue;
+    if (own) {
       found->second.renewed_at = now;
     } else {
       auto reservation = memory_limit_.Reserve(holder, LockBytes(group, queue, client_id));
@@ -44,13 +43,13 @@ std::set<MessageQueue> QueueLocks::Lock(std::string_view group, std::string_view
 }
 
 void QueueLocks::Unlock(std::string_view group, std::string_view client_id,
-                        const std::set<MessageQueue>& queues) {
+                        const std::set<MessageQueue>& queues, Holder holder) {
   MutexLock lock(mutex_);
   const auto group_entry = groups_.find(group);
   if (group_entry == groups_.end()) return;
   for (const MessageQueue& queue : queues) {
     const auto found = group_entry->second.find(queue);
-    if (found != group_entry->second.end() && found->second.client_id == client_id) {
+    if (found != group_entry->second.end() && found->second.IsHeldBy(client_id, holder)) {
       group_entry->second.erase(found);
       released_.set(LockHash(group, queue) % released_.size());
     }

@@ -17,7 +17,8 @@
 namespace orbitmq::broker {
 
 // Queue locks for ordered consumption. One member of a group holds a lease on a queue and renews it. As in
-// Apache, locks are kept in memory only, and members reacquire them after a broker restart.
+// Apache, locks are kept in memory only, and members reacquire them after a broker restart. A member is
+// identified by its user and its client id.
 // Threads: any (one leaf lock).
 class QueueLocks final {
  public:
@@ -38,7 +39,8 @@ class QueueLocks final {
   std::set<MessageQueue> Lock(std::string_view group, std::string_view client_id,
                               const std::set<MessageQueue>& queues, Holder holder);
   // Releases those of `queues` that this client holds.
-  void Unlock(std::string_view group, std::string_view client_id, const std::set<MessageQueue>& queues);
+  void Unlock(std::string_view group, std::string_view client_id, const std::set<MessageQueue>& queues,
+              Holder holder);
   // Whether any queue of the group is locked, which indicates ordered consumption.
   bool HasLockedQueue(std::string_view group) const;
   // Removes the leases that `user` has acquired.
@@ -48,6 +50,10 @@ class QueueLocks final {
 
  private:
   struct Lease {
+    bool IsHeldBy(std::string_view id, Holder holder) const {
+      return client_id == id && reservation.user() == holder.user;
+    }
+
     std::string client_id;
     MonoTime renewed_at;
     SharedLimit::Reservation reservation;

@@ -39,7 +39,7 @@ inline constexpr size_t kUnindexedDedupIdsMax = 100'000;
 inline constexpr size_t kUserNameBytesMax = 128;
 inline constexpr size_t kUserBytesMax = 30'000;  // A user and their ACL, as JSON. It fits into one record.
 inline constexpr size_t kUserTableBytesMax = size_t{4} << 20;  // All users. They fit into one frame.
-// Client ids that one connection can bind to a user. A heartbeat with another id is rejected.
-inline constexpr size_t kClientIdsPerConnectionMax = 16;
+// Requests whose user is remembered. A reply to an older one fails if several users have its client id.
+inline constexpr size_t kRememberedRequestsMax = 32'768;
 
 }  // namespace orbitmq::limits

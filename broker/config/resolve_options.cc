@@ -214,7 +214,6 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.in_sync_replicas_adapt = options.enable_auto_in_sync_replicas;
   store.replica_timeout = options.slave_timeout;
   store.append_queue_bytes_max = options.limits[Limit::kAppendQueue];
-  store.topics_and_light_queues_max = static_cast<size_t>(options.limits[Limit::kLightQueues]);
   // Cannot fail: ResolveDefaults has checked the option.
   if (auto levels = ParseDelayLevels(options.message_delay_level); levels.ok()) {
     store.delay_levels.assign(levels->begin(), levels->end());

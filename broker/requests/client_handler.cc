@@ -34,14 +34,6 @@ ClientEntry EntryOf(const net::ServerRequest& request, std::string client_id, co
                      .uses_transactions = command.Ext(proto::kUsesTransactionsKey) != "false"};
 }
 
-// Replies and returns true if the client id belongs to another user.
-bool RejectForeignClientId(net::ServerRequest& request, std::string_view client_id) {
-  if (request.principal() == nullptr) return false;
-  const Status allowed = request.principal()->CheckClientId(request.command().code, client_id);
-  if (!allowed.ok()) ReplyError(request, ResponseCode::kNoPermission, std::string(allowed.text()));
-  return !allowed.ok();
-}
-
 }  // namespace
 
 void ClientHandler::Heartbeat(net::ServerRequest request) {
@@ -56,7 +48,6 @@ void ClientHandler::Heartbeat(net::ServerRequest request) {
                       StrCat("a client can be in at most ", limits::kGroupsPerHeartbeatMax,
                              " groups; distribute them over several clients"));
   }
-  if (RejectForeignClientId(request, data->client_id)) return;
   const ClientEntry client = EntryOf(request, data->client_id, deps_.env.clock());
   bool needs_subscriptions = !data->without_sub;
   for (const proto::ConsumerData& consumer : data->consumer_data_set) {
@@ -95,8 +86,7 @@ Status ClientHandler::RegisterConsumer(const proto::HeartbeatData& heartbeat, co
   // Like Apache's broker, register the client even if its group is unknown and cannot be created. Its pulls
   // then get SUBSCRIPTION_GROUP_NOT_EXIST.
   if (Status valid = CheckGroupName(data.group_name); !valid.ok()) return valid;
-  const Holder creator{client.peer->address(),
-                       client.principal ? client.principal->user() : std::string_view()};
+  const Holder creator{client.peer->address(), client.user()};
   if (const auto group = deps_.groups.FindOrCreate(data.group_name, creator);
       group.ok() && (*group)->retry_queue_nums > 0) {
     (void)deps_.topics.CreateWithoutTemplate(RetryTopic(data.group_name), (*group)->retry_queue_nums,
@@ -199,7 +189,7 @@ void ClientHandler::ListMembers(net::ServerRequest request) {
 
 void ClientHandler::LockQueues(net::ServerRequest request) {
   const auto body = BodyOrReply<proto::LockBatchRequestBody>(request);
-  if (!body || RejectForeignClientId(request, body->client_id)) return;
+  if (!body) return;
   proto::LockBatchResponseBody reply;
   reply.lock_ok_mq_set =
       deps_.locks.Lock(body->consumer_group, body->client_id, body->mq_set, request.holder());
@@ -227,8 +217,8 @@ proto::ExtFields ClientHandler::LockEpochs(std::string_view group,
 
 void ClientHandler::UnlockQueues(net::ServerRequest request) {
   const auto body = BodyOrReply<proto::UnlockBatchRequestBody>(request);
-  if (!body || RejectForeignClientId(request, body->client_id)) return;
-  deps_.locks.Unlock(body->consumer_group, body->client_id, body->mq_set);
+  if (!body) return;
+  deps_.locks.Unlock(body->consumer_group, body->client_id, body->mq_set, request.holder());
   ReplyOk(request);
 }
 

@@ -72,14 +72,13 @@ void ReplyHandler::Handle(net::ServerRequest request) {
 
 void ReplyHandler::Forward(const Header& header, const std::shared_ptr<PendingResponse>& pending) {
   constexpr int32_t kFailed = proto::ResponseCode::kSystemError;
-  // The first two remarks are Apache's; users and the OrbitMQ SDK match on them.
-  const auto client_id = FindProperty(header.properties, property::kReplyToClient);
-  if (!client_id) return pending->Fail(kFailed, "reply message properties[REPLY_TO_CLIENT] is null");
-  std::string name = StrCat("<", Printable(*client_id), ">");
-  const auto requester = deps_.requesters.Find(*client_id);
-  if (!requester) {
-    return pending->Fail(kFailed, StrCat("push reply message fail, channel of ", name, " not found."));
-  }
+  const auto address = Requesters::AddressOf(header.properties);
+  // The remark is Apache's.
+  if (!address) return pending->Fail(kFailed, "reply message properties[REPLY_TO_CLIENT] is null");
+  const auto found = deps_.requesters.Find(*address);
+  if (!found.ok()) return pending->Fail(kFailed, std::string(found.status().text()));
+  const std::shared_ptr<Requesters::Requester>& requester = *found;
+  std::string name = StrCat("<", Printable(address->client_id), ">");
   const size_t bytes = pending->request.command().body.size() + header.properties.size() +
                        header.producer_group.size() + kReplyOverheadBytes;
   auto requester_budget = requester->unconfirmed_reply_budget.TryTake(bytes);

@@ -17,13 +17,13 @@
 #include "common/message/priority.h"
 #include "common/message/recall_handle.h"
 #include "common/message/sys_flag.h"
+#include "remoting/access/cluster_key.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 #include "store/api/inner_batch.h"
-#include "store/queue/light_queues.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -91,15 +91,6 @@ int32_t CodeOf(store::DurabilityFailure failure) {
       return ResponseCode::kFlushSlaveTimeout;
   }
   return ResponseCode::kSystemError;
-}
-
-// Replies are routed by client id, so another user who has claimed the sender's id would receive them. A
-// consumer that sends a request message to its retry topic keeps the requester's id.
-Status CheckRequester(const net::ServerRequest& request, std::string_view topic,
-                      std::string_view properties) {
-  if (request.principal() == nullptr || IsRetryTopic(topic)) return {};
-  const auto client_id = FindProperty(properties, property::kReplyToClient);
-  return client_id ? request.principal()->CheckClientId(request.command().code, *client_id) : Status();
 }
 
 // A priority overrides the producer's choice of queue, on a topic of any type. Transactional, delayed and
@@ -172,12 +163,12 @@ PutRejection RejectionOf(const Status& status, int32_t message_bytes_max) {
 SendHandler::SendHandler(Dependencies deps)
     : deps_(deps),
       deduplicator_(deps_.env, deps_.dedup_executor, deps_.store),
+      light_queues_(deps_.store, deps_.limits[Limit::kLightQueues],
+                    deps_.env.files().Space(deps_.options.Get()->store_path_root_dir)),
       unique_ids_({.ip = deps_.identity.ip, .pid = deps_.env.identity().pid},
                   deps_.env.NewRandom("broker-unique-ids"), deps_.env.clock()),
       queue_seed_(deps_.env.NewRandom("broker-send-queue").Next()) {
   AppendProperty(cluster_property_, property::kCluster, deps_.identity.cluster);
-  if (const auto space = deps_.env.files().Space(deps_.options.Get()->store_path_root_dir); space.ok())
-    queues_max_by_inodes_ = deps_.store.stats().topics_and_light_queues + store::LightQueuesThatFit(*space);
 }
 
 QueueId SendHandler::RandomQueue(int32_t queues) {
@@ -248,7 +239,9 @@ std::optional<PutRejection> SendHandler::CheckSend(const Header& header, const n
                      StrCat("Sending message to topic[", header.topic, "] is forbidden."));
   }
   const std::string_view body = request.command().body;
-  if (body.empty()) return Rejection(ResponseCode::kSystemError, "the message has no body");
+  // A batch may contain empty messages, and consumers must be able to retry those.
+  if (body.empty() && !IsRetryTopic(header.topic))
+    return Rejection(ResponseCode::kSystemError, "the message has no body");
   if (body.size() > static_cast<size_t>(options.max_message_size))
     return TooLongRejection(options.max_message_size);
   return CheckAppendShare(request.holder().user, body.size());
@@ -281,29 +274,12 @@ Result<TopicRef> SendHandler::FindOrCreateTopic(const Header& header, Holder pro
   return deps_.topics.CreateWithoutTemplate(header.topic, 1, perm::kReadWrite, sys_flag, producer);
 }
 
-std::optional<PutRejection> SendHandler::Admit(const PutMessage& message, Holder producer) const {
-  if (message.topic == names::kTransHalfTopic) {
-    // TransactionTracker reserves the slot when the half message is dispatched.
-    const Status admitted = deps_.limits[Limit::kOpenTransactions].CheckReserve(producer);
-    if (!admitted.ok()) return Rejection(ResponseCode::kSystemBusy, net::BusyResponse(admitted).remark);
-  }
-  if (!message.system.light_queues || !deps_.options.Get()->enable_lmq) return std::nullopt;
-  const auto names = store::LightQueuesOf(message.properties);
-  if (!names.ok() || IsRetryTopic(message.topic) || IsDlqTopic(message.topic)) return std::nullopt;
-  const int64_t created = std::ranges::count_if(*names, [this](std::string_view name) {
-    return !deps_.store.Range({std::string(name), 0});
-  });
-  if (created == 0) return std::nullopt;
-  const int64_t used = deps_.store.stats().topics_and_light_queues;
-  if (used + created > queues_max_by_inodes_) {
-    return Rejection(ResponseCode::kLmqQuotaExceeded,
-                     "the broker's disk has too few inodes for more light queues and lite topics; "
-                     "delete some, or enlarge the disk and restart the broker");
-  }
-  // The store enforces the exact limit, including queues whose first message has not been dispatched yet.
-  const Status admitted = deps_.limits[Limit::kLightQueues].AdmitCreation(producer, used, created);
+std::optional<PutRejection> SendHandler::AdmitTransaction(const PutMessage& message, Holder producer) const {
+  if (message.topic != names::kTransHalfTopic) return std::nullopt;
+  // TransactionTracker reserves the slot when the half message is dispatched.
+  const Status admitted = deps_.limits[Limit::kOpenTransactions].CheckReserve(producer);
   if (admitted.ok()) return std::nullopt;
-  return Rejection(ResponseCode::kLmqQuotaExceeded, std::string(admitted.text()));
+  return Rejection(ResponseCode::kSystemBusy, net::BusyResponse(admitted).remark);
 }
 
 void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& header, TopicRef topic,
@@ -318,7 +294,7 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
                           " has ", config->write_queue_nums, " write and ", config->read_queue_nums,
                           " read queues. Producer: ", request.peer()->remote().ToString())});
   }
-  if (const Status allowed = CheckRequester(request, header.topic, header.properties); !allowed.ok())
+  if (const Status allowed = RecordRequest(request, header); !allowed.ok() && !options->access.dry_run)
     return Reject(request, {ResponseCode::kNoPermission, std::string(allowed.text())});
   PutMessage message = MessageOf(header, request);
   message.topic = config->topic_name;
@@ -357,24 +333,45 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   SetTransactionOwner(message, request.holder().user);
   if (const Status fits = AdmitMessage(message, header.topic, RecordCrcOf(*pending.options)); !fits.ok())
     return Reject(request, {ResponseCode::kMessageIllegal, std::string(fits.text())});
-  if (auto rejection = Admit(message, request.holder())) return Reject(request, *std::move(rejection));
+  if (auto rejection = AdmitTransaction(message, request.holder()))
+    return Reject(request, *std::move(rejection));
   if (batch && IsRetryTopic(header.topic)) {
     return Reject(request, {ResponseCode::kMessageIllegal,
                             StrCat("batch request does not support retry group ", header.topic)});
   }
-  RecordDraft draft{.bytes = {}, .record_count = 0, .crc = RecordCrcOf(*pending.options)};
-  const int32_t body_bytes_max = pending.options->max_message_size;
-  if (batch) {
-    if (auto rejection = EncodeBatch(message, request.holder(), pending, draft)) {
-      return Reject(request, *std::move(rejection));
-    }
-  } else if (!EncodeMessage(message, draft).ok()) {
-    return Reject(request, TooLongRejection(body_bytes_max));
+  store::AppendRequest append;
+  if (auto rejection = Encode(message, header, request.holder(), pending, append))
+    return Reject(request, *std::move(rejection));
+  append.durability = durability;
+  Append(std::move(request), std::move(append), std::move(pending));
+}
+
+std::optional<PutRejection> SendHandler::Encode(PutMessage& message, const Header& header, Holder producer,
+                                                PendingResponse& pending,
+                                                store::AppendRequest& append) const {
+  RecordDraft& draft = append.draft;
+  draft.crc = RecordCrcOf(*pending.options);
+  LightQueueAdmission::Names new_queues;
+  if (header.batch.value_or(false)) {
+    if (auto rejection = EncodeBatch(message, pending, draft, new_queues)) return rejection;
+  } else {
+    if (!EncodeMessage(message, draft).ok()) return TooLongRejection(pending.options->max_message_size);
+    if (pending.options->enable_lmq) light_queues_.FindNew(message, new_queues);
   }
   pending.due_ms = message.due_ms;
-  pending.stored.bytes = static_cast<int64_t>(draft.bytes.size());
-  Append(std::move(request), QueueKey{std::move(message.topic), message.queue_id}, std::move(draft),
-         std::move(pending), durability);
+  pending.stored.bytes = std::ssize(draft.bytes);
+  append.queue = QueueKey{std::move(message.topic), message.queue_id};
+  // Last, so that a send that is rejected for another reason uses none of the producer's share.
+  return light_queues_.Admit(new_queues, producer, append);
+}
+
+// A consumer that sends a request message to its retry topic keeps the requester's id, and so does a broker
+// that passes a delayed one on.
+Status SendHandler::RecordRequest(const net::ServerRequest& request, const Header& header) const {
+  const std::string_view user = request.holder().user;
+  if (user.empty() || user == net::kServerAccessKey || IsRetryTopic(header.topic)) return {};
+  const auto address = Requesters::AddressOf(header.properties);
+  return address ? deps_.requesters.RecordRequest(*address, user) : Status();
 }
 
 // Sets everything but the topic, the queue and the properties.
@@ -453,8 +450,9 @@ std::string SendHandler::StoredProperties(std::string_view producer_properties,
 
 // Encodes each message of the batch with its own properties. The properties of the batch itself are not
 // stored. For a BatchCQ topic the batch is stored as a single record if possible.
-std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Holder producer,
-                                                     PendingResponse& pending, RecordDraft& draft) const {
+std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, PendingResponse& pending,
+                                                     RecordDraft& draft,
+                                                     LightQueueAdmission::Names& new_queues) const {
   if ((message.sys_flag & sys_flag::kCompressed) != 0) {
     return Rejection(ResponseCode::kMessageIllegal,
                      "a compressed batch cannot be stored; send it uncompressed");
@@ -480,7 +478,7 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Holder
     if (auto rejection = RouteLiteTopic(single, pending.topic->config, deps_.put)) return rejection;
     if (system.lite_topic) entry.properties = lite_properties.emplace_back(single.properties);
     if (auto rejection = RunPutHooks(kBatchEntryHooks, single, deps_.put)) return rejection;
-    if (auto rejection = Admit(single, producer)) return rejection;
+    if (pending.options->enable_lmq) light_queues_.FindNew(single, new_queues);
     draft.offsets_in_properties |= single.system.light_queues;
     // A light message queue can reference only an entire record, not a message inside an inner batch.
     if (FindProperty(entry.properties, property::kInnerMultiDispatch)) inner = false;
@@ -513,14 +511,9 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Holder
   return std::nullopt;
 }
 
-void SendHandler::Append(net::ServerRequest request, QueueKey queue, RecordDraft draft,
-                         PendingResponse pending, store::Durability durability) {
-  store::AppendRequest append;
-  append.durability = durability;
-  append.queue = std::move(queue);
-  append.draft = std::move(draft);
-  if (durability == store::Durability::kAppended) request.SetReplyGate(nullptr);  // WAIT=false opts out.
-  append.if_too_many_queues = store::IfTooManyQueues::kReject;
+void SendHandler::Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending) {
+  if (append.durability == store::Durability::kAppended)
+    request.SetReplyGate(nullptr);  // WAIT=false opts out.
   if (DedupWindowInEffect(pending.topic->config, *pending.options) > Duration::zero()) {
     Deduplicator::Send send{request.peer()->id(), pending.topic, std::move(append), {}};
     send.done = [this, request = std::move(request), pending = std::move(pending)](

@@ -7,12 +7,14 @@
 #include <string>
 
 #include "broker/clients/queue_locks.h"
+#include "broker/clients/requesters.h"
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
 #include "broker/message/deduplicator.h"
 #include "broker/message/put_hooks.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/requests/light_queue_admission.h"
 #include "broker/stats/broker_stats.h"
 #include "common/limits/limit_registry.h"
 #include "common/message/message_id.h"
@@ -37,6 +39,7 @@ class SendHandler final {
     TopicTable& topics;
     GroupTable& groups;
     const QueueLocks& locks;
+    Requesters& requesters;
     store::MessageStore& store;
     BrokerStats& stats;
     LimitRegistry& limits;
@@ -55,8 +58,9 @@ class SendHandler final {
                                         const BrokerOptions& options) const;
   std::optional<PutRejection> CheckAppendShare(std::string_view user, size_t bytes) const;
   Result<TopicRef> FindOrCreateTopic(const Header& header, Holder producer) const;
-  // Checks the limits on open transactions and light queues for a message that has passed the hooks.
-  std::optional<PutRejection> Admit(const PutMessage& message, Holder producer) const;
+  Status RecordRequest(const net::ServerRequest& request, const Header& header) const;
+  // Checks the limit on open transactions for a message that has passed the hooks.
+  std::optional<PutRejection> AdmitTransaction(const PutMessage& message, Holder producer) const;
   void RouteAndAppend(net::ServerRequest request, const Header& header, TopicRef topic,
                       std::shared_ptr<const BrokerOptions> options);
   std::optional<PutRejection> RedirectRetry(const Header& header, const net::ServerRequest& request,
@@ -64,10 +68,11 @@ class SendHandler final {
   PutMessage MessageOf(const Header& header, const net::ServerRequest& request) const;
   std::string StoredProperties(std::string_view producer_properties, const SystemProperties& system,
                                std::string_view unique_key, const BrokerOptions& options) const;
-  std::optional<PutRejection> EncodeBatch(PutMessage& message, Holder producer, PendingResponse& pending,
-                                          RecordDraft& draft) const;
-  void Append(net::ServerRequest request, QueueKey queue, RecordDraft draft, PendingResponse pending,
-              store::Durability durability);
+  std::optional<PutRejection> Encode(PutMessage& message, const Header& header, Holder producer,
+                                     PendingResponse& pending, store::AppendRequest& append) const;
+  std::optional<PutRejection> EncodeBatch(PutMessage& message, PendingResponse& pending, RecordDraft& draft,
+                                          LightQueueAdmission::Names& new_queues) const;
+  void Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending);
   void OnAppended(net::ServerRequest& request, store::AppendResult result, PendingResponse& pending);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt, PendingResponse& pending,
                    int32_t code);
@@ -76,10 +81,10 @@ class SendHandler final {
 
   Dependencies deps_;
   Deduplicator deduplicator_;
+  LightQueueAdmission light_queues_;
   UniqueIdGenerator unique_ids_;
   std::atomic<uint64_t> queue_seed_;
-  int64_t queues_max_by_inodes_ = INT64_MAX;  // In the unit of Limit::kLightQueues, as of startup.
-  std::string cluster_property_;              // The encoded CLUSTER property, added to every message.
+  std::string cluster_property_;  // The encoded CLUSTER property, added to every message.
 };
 
 // Maps an append status to Apache's response code and remark; code 0 for OK.

@@ -150,12 +150,21 @@ Status SharedLimit::AssignUser(Reservation& reservation, std::string_view user) 
   return {};
 }
 
-Status SharedLimit::AdmitCreation(Holder creator, int64_t used, int64_t amount) {
-  const MutexLock lock(mutex_);
+SharedLimit::Demand SharedLimit::CreationDemandOf(Holder creator, int64_t used, int64_t amount) const {
   Demand demand = DemandOf(creator, amount);
   demand.used = used;
   demand.held = AmountOf(created_by_holder_, creator.name);
-  if (Status s = Check(demand); !s.ok()) return s;
+  return demand;
+}
+
+int64_t SharedLimit::CeilingOf(Holder creator, int64_t used) const {
+  const MutexLock lock(mutex_);
+  return used + Available(CreationDemandOf(creator, used, 1));
+}
+
+Status SharedLimit::AdmitCreation(Holder creator, int64_t used, int64_t amount) {
+  const MutexLock lock(mutex_);
+  if (Status s = Check(CreationDemandOf(creator, used, amount)); !s.ok()) return s;
   FindOrAdd(created_by_holder_, creator.name)->second += amount;
   if (!creator.user.empty()) ChargeUser(creator.user, amount);
   return {};

@@ -94,6 +94,9 @@ class SharedLimit final : public std::enable_shared_from_this<SharedLimit> {
   // connection has created until ForgetCreator is called, and to everything that the user has created since
   // startup.
   Status AdmitCreation(Holder creator, int64_t used, int64_t amount = 1);
+  // The size up to which `creator` may grow such a table. For an owner whose `used` lags behind its
+  // admissions.
+  int64_t CeilingOf(Holder creator, int64_t used) const;
   void ForgetCreator(std::string_view creator);
 
   struct Demand {
@@ -122,6 +125,7 @@ class SharedLimit final : public std::enable_shared_from_this<SharedLimit> {
   int64_t AvailableToHolder(const Demand& demand) const;
   int64_t AvailableToUser(const Demand& demand) const;
   Demand DemandOf(Holder holder, int64_t amount) const ORBITMQ_REQUIRES(mutex_);
+  Demand CreationDemandOf(Holder creator, int64_t used, int64_t amount) const ORBITMQ_REQUIRES(mutex_);
   Reservation Add(Holder holder, int64_t amount) ORBITMQ_REQUIRES(mutex_);
   LimitUsage::iterator ChargeUser(std::string_view user, int64_t amount) ORBITMQ_REQUIRES(mutex_);
 

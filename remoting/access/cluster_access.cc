@@ -70,7 +70,6 @@ class ClusterAccess::Sender final : public Principal {
   Status CheckRecord(int32_t, const MessageView&, std::string_view) const override { return {}; }
   void AuditChange(ServerRequest&, std::string, std::string) const override {}
   void AuditInvalidPosition(int32_t, LogOffset) const override {}
-  Status CheckClientId(int32_t, std::string_view) const override { return {}; }
 
  private:
   const std::string user_;

@@ -41,8 +41,6 @@ class Principal {
   // Has a request audited whose handler finds that it is not routine. `resource` and `detail`: see
   // AuditEvent.
   virtual void AuditChange(ServerRequest& request, std::string resource, std::string detail) const = 0;
-  // Fails if the client id is bound to another user. A heartbeat also binds it until the connection closes.
-  virtual Status CheckClientId(int32_t code, std::string_view client_id) const = 0;
 };
 
 // Null if the server does not authenticate requests.

@@ -114,12 +114,6 @@ enum class DiskBudget : uint8_t {
   kIncludeReserve,
 };
 
-// How to handle a message whose new light queue would exceed StoreOptions::topics_and_light_queues_max.
-enum class IfTooManyQueues : uint8_t {
-  kAccept,  // For copies of messages that were accepted before.
-  kReject,  // With kResourceExhausted and Reason::kLightQueueQuota.
-};
-
 struct AppendRequest {
   QueueKey queue;
   // Encoded by AppendRecord. All records belong to `queue`. An empty draft writes nothing, and completes once
@@ -131,7 +125,9 @@ struct AppendRequest {
   // kResourceExhausted (the disk is full; the text includes path, usage and limit), fatal kIoError.
   AppendCompletion done;
   DiskBudget disk_budget = DiskBudget::kNormal;
-  IfTooManyQueues if_too_many_queues = IfTooManyQueues::kAccept;
+  // If a new light queue would raise the store's number of topics and light queues above this, the append
+  // fails with kResourceExhausted and Reason::kLightQueueQuota. Copies of accepted messages have no limit.
+  int64_t topics_and_light_queues_max = INT64_MAX;
   // Accept the append even if fewer than in_sync_replicas_min replicas are in sync. It still waits for the
   // replicas.
   bool ignore_in_sync_min = false;

@@ -73,10 +73,9 @@ struct StoreOptions {
   int32_t in_sync_replicas_min = 1;                    // minInSyncReplicas
   bool in_sync_replicas_adapt = false;                 // enableAutoInSyncReplicas
   Duration replica_timeout = std::chrono::seconds(3);  // slaveTimeout
-  std::vector<Duration> delay_levels;  // messageDelayLevel; for delivery times in the schedule topic
-  bool light_queues = false;           // enableLmq
-  size_t topics_and_light_queues_max = 200'000;  // maxLightQueues
-  int64_t batch_queue_file_units = 300000;       // mapperFileSizeBatchConsumeQueue / 46
+  std::vector<Duration> delay_levels;       // messageDelayLevel; for delivery times in the schedule topic
+  bool light_queues = false;                // enableLmq
+  int64_t batch_queue_file_units = 300000;  // mapperFileSizeBatchConsumeQueue / 46
   // Whether a topic has queue.type=BatchCQ. Recovery and dispatch call it for each new queue. Null = no batch
   // topics.
   std::function<bool(std::string_view topic)> is_batch_topic{};

@@ -44,6 +44,11 @@ bool MayEnterLightQueue(std::string_view topic, std::string_view queue) {
   return !lite || lite->parent == topic;
 }
 
+bool IsRetryOrDeadLetter(std::string_view topic, std::string_view properties) {
+  if (IsSendForbiddenTopic(topic)) topic = FindProperty(properties, property::kRealTopic).value_or(topic);
+  return IsRetryTopic(topic) || IsDlqTopic(topic);
+}
+
 Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties) {
   auto queues = CommaList(properties, property::kInnerMultiDispatch);
   std::set<std::string_view> seen;

@@ -23,6 +23,10 @@ bool IsValidLmqName(std::string_view name);
 // A lite queue takes only the records of its parent, whose rights and tombstones apply to it.
 bool MayEnterLightQueue(std::string_view topic, std::string_view queue);
 
+// Whether a message of `topic` is a retry or dead letter, or becomes one after its delay. It enters none of
+// the light queues that it lists, because its original has.
+bool IsRetryOrDeadLetter(std::string_view topic, std::string_view properties);
+
 // The light queues listed in the properties. kInvalidArgument if a name is invalid or repeated.
 Result<std::vector<std::string_view>> LightQueuesOf(std::string_view properties);
 

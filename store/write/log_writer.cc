@@ -227,7 +227,8 @@ void LogWriter::Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime be
 }
 
 void LogWriter::FailBatch(WriteBatch& write_batch, const Status& why) {
-  for (const DraftWithOffsets& reencoded : write_batch.reencoded) reencoded.RollBack(offsets_);
+  for (auto draft = write_batch.reencoded.rbegin(); draft != write_batch.reencoded.rend(); ++draft)
+    draft->RollBack(offsets_);
   for (StagedAppend& staged : write_batch.staged) {
     if (staged.queue_offsets_allocated > 0)
       offsets_.RollBack(staged.request->queue, staged.queue_offsets_allocated);

@@ -20,11 +20,20 @@ struct OffsetPropertyEncoder {
   const StoreOptions& options;
   DraftWithOffsets out{};
 
+  Status CheckRoomFor(std::string_view new_queue) const {
+    if (static_cast<int64_t>(offsets.topic_count()) < request.topics_and_light_queues_max) return {};
+    return Status(StatusCode::kResourceExhausted,
+                  StrCat("cannot create the light message queue ", Printable(new_queue),
+                         ": the store already has ", offsets.topic_count(),
+                         " topics and light queues, which is all that this sender may use of maxLightQueues; "
+                         "delete some with mqadmin deleteTopic"))
+        .WithReason(Reason::kLightQueueQuota);
+  }
+
   // Returns the value of INNER_MULTI_QUEUE_OFFSET. Removes the lite queues of other topics from `properties`.
   Result<std::string> AllocateLmqOffsets(const MessageView& record, std::string& properties) {
     std::string list;
-    // A retry or dead letter has already been delivered to its light queues.
-    if (!options.light_queues || IsRetryTopic(record.topic) || IsDlqTopic(record.topic)) return list;
+    if (!options.light_queues || IsRetryOrDeadLetter(record.topic, record.properties)) return list;
     auto queues = LightQueuesOf(record.properties);
     if (!queues.ok()) return list;  // A copy of a message accepted while light queues were disabled.
     const auto foreign = [&record](std::string_view name) { return !MayEnterLightQueue(record.topic, name); };
@@ -35,14 +44,9 @@ struct OffsetPropertyEncoder {
     const bool deferred = IsSendForbiddenTopic(record.topic);
     for (const std::string_view name : *queues) {
       QueueKey queue{std::string(name), 0};
-      if (request.if_too_many_queues == IfTooManyQueues::kReject &&
-          offsets.topic_count() >= options.topics_and_light_queues_max && !offsets.Has(queue.topic)) {
-        return Status(
-                   StatusCode::kResourceExhausted,
-                   StrCat("cannot create the light message queue ", Printable(name),
-                          ": the store already has ", offsets.topic_count(),
-                          " topics and light queues (maxLightQueues); delete some with mqadmin deleteTopic"))
-            .WithReason(Reason::kLightQueueQuota);
+      if (!offsets.Has(queue.topic)) {
+        if (Status s = CheckRoomFor(name); !s.ok()) return s;
+        out.new_queues.push_back(queue.topic);
       }
       const QueueOffset offset = offsets.Allocate(queue, deferred ? 0 : 1);
       if (deferred) continue;

@@ -92,6 +92,8 @@ orbitmq_test(NAME access_test
   SRCS
     broker_fixture.cc
     access/access_control_test.cc
+    access/client_id_test.cc
+    access/light_queue_share_test.cc
     access/bypass_test.cc
     access/cluster_access_test.cc
     access/isolation_test.cc

@@ -234,8 +234,8 @@ TEST_F(GrpcAccessTest, ClientId_OfAnotherUser_GivesNoControlOverThatClient) {
   GrpcMetadata stolen = SignedMetadata("mallory", PasswordOf("mallory"));
   stolen["x-mq-client-id"] = "alice-client";
   const auto mallory = NewApp({.metadata = stolen});
-  EXPECT_NE(mallory->Finish(mallory->Announce(ConsumerSettings())).text.find("belongs to another user"),
-            std::string::npos);
+  mallory->Announce(ConsumerSettings());
+  EXPECT_EQ(Members().size(), 2u);
   mallory->Call("NotifyClientTermination", pb::NotifyClientTerminationRequest{Named("G")});
   EXPECT_TRUE(mallory->Receive().messages.empty());
   EXPECT_EQ(Members().size(), 1u);

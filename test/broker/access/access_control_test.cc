@@ -189,17 +189,6 @@ TEST_F(AccessControlTest, Revocation_OfASuperUserWhoHasChangedUsers_ClosesTheCon
   EXPECT_FALSE(HasMembers());
 }
 
-TEST_F(AccessControlTest, Request_WhoseReplyWouldReachAnotherUser_IsDenied) {
-  const auto bob = NewUser("bob", {Allow("*", "Sub")});
-  ASSERT_EQ(Heartbeat(*bob, "claimed", "H", "A").code, 0);
-  const auto request_as = [this](std::string_view client_id) {
-    return alice_->Call(
-        SendRequest({.topic = "A", .properties = Property(property::kReplyToClient, client_id)}));
-  };
-  EXPECT_EQ(request_as("claimed").code, kDenied);
-  EXPECT_EQ(request_as("own").code, 0);
-}
-
 TEST(RecallKey, DiffersBetweenTopics_WhateverTheUniqueKeys) {
   const auto key_of = [](std::string_view topic, std::string_view unique_key) {
     const std::string properties =
@@ -272,22 +261,6 @@ TEST_F(AccessControlTest, Revocation_EndsParkedRequestsAndMembership_ButAGrantDo
     EXPECT_FALSE(HasMembers());
     EXPECT_EQ(alice_->Call(PullRequest({.topic = "A"})).code, kDenied);
   }
-}
-
-TEST_F(AccessControlTest, ClientId_IsBoundToItsUserUntilItDisconnects) {
-  const auto bob = NewUser("bob", {Allow("*", "Sub")});
-  ASSERT_EQ(Heartbeat(*alice_, "client", "G", "A").code, 0);
-  EXPECT_EQ(Heartbeat(*NewSigningCaller("alice"), "client", "G", "A").code, 0);
-  EXPECT_EQ(Heartbeat(*bob, "client", "H", "A").code, kDenied);
-  proto::LockBatchRequestBody lock;
-  lock.client_id = "client";
-  lock.consumer_group = "G";
-  for (const int32_t code : {RequestCode::kLockBatchMq, RequestCode::kUnlockBatchMq}) {
-    EXPECT_EQ(bob->CallWithoutHeader(code, proto::EncodeBody(lock)).code, kDenied);
-    EXPECT_EQ(alice_->CallWithoutHeader(code, proto::EncodeBody(lock)).code, 0);
-  }
-  alice_->Disconnect();
-  EXPECT_EQ(Heartbeat(*bob, "client", "H", "A").code, 0);
 }
 
 // The time that decoding takes would reveal the later message. The audit log shows whether it was decoded.

@@ -124,7 +124,7 @@ TEST(QueueLocksTest, LongClientIds_MemoryIsBoundedAndLocksStillRenew) {
   EXPECT_TRUE(locks.Lock("H", client, queues, {"greedy"}).empty());
   EXPECT_EQ(locks.Lock("G", client, locked, {"greedy"}), locked);
   EXPECT_EQ(locks.Lock("H", "short", queues, {"newcomer"}).size(), 100u);
-  locks.Unlock("G", client, locked);
+  locks.Unlock("G", client, locked, {});
   EXPECT_GT(locks.Lock("H", client, {{"U", "b0", 0}}, {"greedy"}).size(), 0u);
 }
 

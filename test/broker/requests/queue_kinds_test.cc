@@ -196,10 +196,9 @@ TEST_F(QueueKindsTest, Lmq_EnabledLater_KeepsTheOffsetsOfAllGroups) {
   EXPECT_EQ(ReadAll("%LMQ%a@b"), Bodies{"2"});
 }
 
-TEST(OffsetPropertiesTest, TooManyQueues_RejectsNewOnesWithoutAllocatingAnOffset) {
+TEST(OffsetPropertiesTest, TooManyQueues_RejectsNewOnesWithoutCreatingAny) {
   store::StoreOptions options;
   options.light_queues = true;
-  options.topics_and_light_queues_max = 1;
   const std::string properties = PropertiesFromMap({{kMultiDispatch, "%LMQ%a,%LMQ%b"}});
   RecordFields fields;
   fields.topic = "T";
@@ -207,10 +206,11 @@ TEST(OffsetPropertiesTest, TooManyQueues_RejectsNewOnesWithoutAllocatingAnOffset
   store::AppendRequest request;
   ASSERT_TRUE(AppendRecord(fields, request.draft).ok());
   store::QueueOffsets offsets;
-  request.if_too_many_queues = store::IfTooManyQueues::kReject;
+  request.topics_and_light_queues_max = 1;
   EXPECT_EQ(RejectionOf(AddOffsetProperties(request, offsets, options).status(), 0).code,
             ResponseCode::kLmqQuotaExceeded);
-  request.if_too_many_queues = store::IfTooManyQueues::kAccept;
+  EXPECT_EQ(offsets.topic_count(), 0u);
+  request.topics_and_light_queues_max = 2;
   EXPECT_TRUE(AddOffsetProperties(request, offsets, options).ok());
   EXPECT_EQ(offsets.Allocate({"%LMQ%a", 0}, 0).value, 1);
 }
