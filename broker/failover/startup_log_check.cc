@@ -242,10 +242,11 @@ void StartupLogCheck::LogOperatorInstructions(const PeerLog& log) {
       {{"slave", log.broker.ToString()},
        {"own_end", own.appended.value},
        {"slave_end", log.end.value},
-       {"to_keep_slave_log", StrCat("mqadmin switchMaster -b ", name, " --force; mqadmin switchMaster -b ",
-                                    name, " --rejoin ", address)},
-       {"to_keep_master_log",
-        StrCat("mqadmin updateBrokerConfig -b ", address, " -k discardedLogEnd -v ", log.end.value)}});
+       {"to_keep_slave_log",
+        StrCat("mqadmin switchMaster -b ", ShellWord(name), " --force; mqadmin switchMaster -b ",
+               ShellWord(name), " --rejoin ", ShellWord(address))},
+       {"to_keep_master_log", StrCat("mqadmin updateBrokerConfig -b ", ShellWord(address),
+                                     " -k discardedLogEnd -v ", log.end.value)}});
 }
 
 }  // namespace orbitmq::broker

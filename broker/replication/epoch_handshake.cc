@@ -199,8 +199,8 @@ void EpochHandshake::HandleDivergedLog(std::string_view why) {
   const auto options = deps_.options.Get();
   if (session_.MayDiscardLog()) return session_.DiscardLog();
   const Endpoint own = AdvertisedEndpoint(*options, static_cast<uint16_t>(options->listen_port));
-  const std::string advice =
-      StrCat("mqadmin updateBrokerConfig -b ", own.ToString(), " -k discardedLogEnd -v ", end.value);
+  const std::string advice = StrCat("mqadmin updateBrokerConfig -b ", ShellWord(own.ToString()),
+                                    " -k discardedLogEnd -v ", end.value);
   if (!std::exchange(diverged_, true)) {
     deps_.env.log().Error(
         "this broker's log has diverged from the master's; keeping it and pausing replication until an "

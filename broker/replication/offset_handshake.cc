@@ -434,9 +434,9 @@ void OffsetHandshake::HandleDivergedLog(std::string_view why) {
          {"reason", why},
          {"own_begin", watermarks.min.value},
          {"own_end", watermarks.appended.value},
-         {"to_keep_slave_log",
-          StrCat("stop the master, then run mqadmin switchMaster -b ", options->broker_name, " --force")},
-         {"to_keep_master_log", StrCat("mqadmin updateBrokerConfig -b ", own.ToString(),
+         {"to_keep_slave_log", StrCat("stop the master, then run mqadmin switchMaster -b ",
+                                      ShellWord(options->broker_name), " --force")},
+         {"to_keep_master_log", StrCat("mqadmin updateBrokerConfig -b ", ShellWord(own.ToString()),
                                        " -k discardedLogEnd -v ", watermarks.appended.value)}});
   }
   ResetRequest();

@@ -91,4 +91,8 @@ std::string_view NearestName(std::string_view name, std::span<const std::string_
 // `bytes_max` is replaced with "...".
 std::string Printable(std::string_view text, size_t bytes_max = 128);
 
+// Quotes `text`, if necessary, so that a shell reads it as one literal word. Use it for every name and path
+// in a command that people may paste: even a valid topic name can contain '|'. The result is printable ASCII.
+std::string ShellWord(std::string_view text);
+
 }  // namespace orbitmq

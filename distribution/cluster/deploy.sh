@@ -24,6 +24,6 @@ for target in "$@"; do
   tar -cf - -C "${target#*@}" . | ssh "$target" "$remote" || failed="$failed $target"
 done
 if [ -n "$failed" ]; then
-  echo "error: some hosts failed; fix the cause, and run: sh $0$failed" >&2
+  echo "error: some hosts failed; fix the cause, and run: sh '$0'$failed" >&2
   exit 1
 fi

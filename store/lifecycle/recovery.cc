@@ -180,7 +180,7 @@ Status Recovery::CheckQueuesMatchLog(LogOffset synced_below) const {
                      record.topic, ", queue ", record.queue_id, ", queue offset ", record.queue_offset.value,
                      "). Is the right disk mounted? Mount it or restore the correct log; to continue with "
                      "this log, run mqstore repair ",
-                     deps_.options.root, " --commit_log ", deps_.commit_log.directory(),
+                     ShellWord(deps_.options.root), " --commit_log ", ShellWord(deps_.commit_log.directory()),
                      ". No message was changed")};
     }
   }

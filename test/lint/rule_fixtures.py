@@ -114,6 +114,9 @@ VIOLATIONS = {
                         {"test/e2e/a.cc": C + "  sleep(1);\n"}],
     "no-exceptions": [_source('throw Error("x");')],
     "no-using-namespace": [_source("using namespace std;"), {"test/a.cc": C + "using namespace orbitmq;\n"}],
+    "quoted-commands": [_source(line) for line in (
+        'StrCat("see mqadmin why ", group);', 'StrCat("run mqadmin lag -g ", ShellWord(g), " -t ", topic);',
+        'StrCat("run mqadmin lag -t \'", topic, "\'");', 'StrCat("run chmod o-rwx ", path);')],
     "no-dangling-ranges": [_source("for (const auto& segment : *store.log().segments()) {}")],
     "type-suffixes": [_source(line) for line in (
         "class TopicManager {};", "struct RouteInfo;", "class StringUtil {};",

@@ -403,6 +403,24 @@ def banned_calls(tree):
             yield path, number, f"`{match.group().strip()}` outside the seam files; use {instead}"
 
 
+COMMAND = re.compile(r"\b(mqadmin|mqstore|chmod|sh) ")
+# A string literal that ends where a command expects an argument, and the expression after it.
+ARGUMENT = re.compile(r"""(?:[ "]--?[a-z][\w-]*|mqadmin why|mqstore (?:dump|repair)|chmod \S+|\bsh) '?",\s*"""
+                      r"([^,;]*)")
+NUMERIC_ARGUMENT = re.compile(r'(--level|--from-offset) "|\.(value|id)[)}]*$')
+
+
+@rule
+def quoted_commands(tree):
+    """The arguments of a command that is printed for pasting go through ShellWord."""
+    for path in tree.cxx():
+        text = tree.files[path] if module_of(path) in PRODUCT_MODULES else ""
+        for match in ARGUMENT.finditer(text):
+            in_command = COMMAND.search(text, text.rfind(";\n", 0, match.start()) + 1, match.start(1))
+            if in_command and "ShellWord(" not in match[1] and not NUMERIC_ARGUMENT.search(match[0]):
+                yield path, text.count("\n", 0, match.start(1)) + 1, "quote the argument with ShellWord"
+
+
 @rule
 def sdk_safety(tree):
     """The SDK uses only mutexes that Clang can check, and never aborts its host in a release build."""

@@ -78,7 +78,7 @@ std::string UnusedContextRemedy(FileSystem& files, const std::string& contexts_p
   if (!contexts.ok() || contexts->TlsOf(contexts->current).empty()) return "";
   return StrCat(
       "; with -n or NAMESRV_ADDR, the current context's TLS settings apply only if you add --context ",
-      contexts->current);
+      ShellWord(contexts->current));
 }
 
 // Reads the file at `path` or, if `path` is empty, uses the environment.

@@ -96,6 +96,14 @@ TEST(NearestName, Misspelling_FindsNameAndUnrelatedTextFindsNone) {
   EXPECT_EQ(NearestName("x", {}), "");
 }
 
+TEST(ShellWord, QuotesEverythingThatAShellWouldInterpret) {
+  EXPECT_EQ(ShellWord("%RETRY%orders-1"), "%RETRY%orders-1");
+  EXPECT_EQ(ShellWord("orders|reboot"), "'orders|reboot'");
+  EXPECT_EQ(ShellWord("%LMQ%$(id)'x"), R"('%LMQ%$(id)'\''x')");
+  EXPECT_EQ(ShellWord("a\nb"), R"($'a\x0ab')");
+  EXPECT_EQ(ShellWord(""), "''");
+}
+
 TEST(Printable, HostileText_IsEscapedAndTruncated) {
   EXPECT_EQ(Printable("plain \xE4\xB8\xAD"), "plain \xE4\xB8\xAD");
   EXPECT_EQ(Printable(std::string_view("a\n\x01\xFF\0", 5)), "a\\x0a\\x01\\xff\\x00");

@@ -243,7 +243,7 @@ class TimerMover final {
     cluster_.observer().ReportServerFailure(
         recalled.status().Annotate(StrCat("a message was recalled during its move, but its copy is still "
                                           "pending; run mqadmin recallMessage -t ",
-                                          timer.topic, " -r ", header.recall_handle)));
+                                          ShellWord(timer.topic), " -r ", ShellWord(header.recall_handle))));
   }
 
   Cluster& cluster_;

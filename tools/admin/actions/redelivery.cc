@@ -26,10 +26,11 @@ Status RejectLiteGroup(Cluster& cluster, const Endpoint& broker, const std::stri
   const auto config = cluster.admin().Call(&net::AdminStub::FindGroup, broker, group);
   const auto lite = config.ok() && *config ? proto::LiteSettingsOf(**config) : std::nullopt;
   if (!lite) return {};
-  return {StatusCode::kFailedPrecondition, StrCat("cannot resend, because a lite group reads no retry topic; "
-                                                  "export the messages with mqadmin deadLetters -g ",
-                                                  group, " --json, and send them with mqadmin produce -t ",
-                                                  Printable(lite->parent), " -l LITE_TOPIC")};
+  return {StatusCode::kFailedPrecondition,
+          StrCat("cannot resend, because a lite group reads no retry topic; "
+                 "export the messages with mqadmin deadLetters -g ",
+                 ShellWord(group), " --json, and send them with mqadmin produce -t ", ShellWord(lite->parent),
+                 " -l LITE_TOPIC")};
 }
 
 Status PlanResendOfQueue(Cluster& cluster, DeadLetterQueue queue, ResendPlan& plan) {

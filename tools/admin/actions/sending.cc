@@ -46,7 +46,7 @@ Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::strin
   auto queues = QueuesOfRoute(*route, topic, proto::kPermWrite);
   if (queues.empty()) {
     return Status(StatusCode::kNotFound, StrCat("no master accepts messages for topic ", topic,
-                                                "; see mqadmin topicRoute -t ", topic));
+                                                "; see mqadmin topicRoute -t ", ShellWord(topic)));
   }
   return queues;
 }

@@ -208,8 +208,8 @@ class MasterSwitch final {
     if (given.ok()) return;
     const std::string at = master.address.ToString();
     cluster_.observer().Warn(StrCat(at, " is not a ", role, " yet: ", given.text(),
-                                    ". Once its slave has caught up, run: mqadmin updateBrokerConfig -b ", at,
-                                    " -k brokerRole -v ", role));
+                                    ". Once its slave has caught up, run: mqadmin updateBrokerConfig -b ",
+                                    ShellWord(at), " -k brokerRole -v ", ShellWord(role)));
   }
 
   Status AwaitCaughtUp(const Endpoint& master, const Endpoint& slave) {

@@ -33,7 +33,7 @@ Result<ShownMessage> FindDiscarded(Cluster& cluster, const Endpoint& broker, con
       StrCat(
           broker.ToString(), " has no discarded transaction ", Printable(id),
           ", or its key index is disabled (messageIndexEnable); to list the MSGIDs, run mqadmin printMsg -t ",
-          query.topic));
+          ShellWord(query.topic)));
 }
 
 }  // namespace

@@ -101,7 +101,7 @@ void ExamineSeparateUsers(const ClusterSnapshot& snapshot, std::vector<Finding>&
          StrCat("users or ACLs differ from those of ", first.name, ": ", Join(differences, ", ")),
          StrCat(
              "compare them with mqadmin listUser -b and listAcl -b, and repeat the missed changes with -c ",
-             broker.cluster, "; copyUser and copyAcl fill a new replica group")});
+             ShellWord(broker.cluster), "; copyUser and copyAcl fill a new replica group")});
   }
 }
 
@@ -113,9 +113,10 @@ void ExamineSeparateQuotas(const ClusterSnapshot& snapshot, std::vector<Finding>
     if (BothShare(snapshot, broker, first, proto::kQuotasTable) ||
         std::ranges::is_permutation(*broker.quotas, *first.quotas))
       continue;
-    findings.push_back(
-        {Severity::kWarning, LocationOf(broker), StrCat("quotas differ from those of ", first.name),
-         StrCat("compare them with mqadmin quotas, and repeat the missed changes with -c ", broker.cluster)});
+    findings.push_back({Severity::kWarning, LocationOf(broker),
+                        StrCat("quotas differ from those of ", first.name),
+                        StrCat("compare them with mqadmin quotas, and repeat the missed changes with -c ",
+                               ShellWord(broker.cluster))});
   }
 }
 
@@ -129,7 +130,7 @@ void ExamineTableCopy(const std::string& where, const proto::TableCopyStatus& co
     findings.push_back({Severity::kError, where,
                         StrCat("its copy of ", table, " conflicts with the controllers', so changes fail"),
                         StrCat("list the differences and choose with mqadmin reconcileAccess -c ",
-                               Printable(copy.id.cluster))});
+                               ShellWord(copy.id.cluster))});
     return;
   }
   const bool differs = !newest.branch.empty() && copy.revision != newest;

@@ -91,7 +91,8 @@ void ExamineNameServers(const ClusterSnapshot& snapshot, FindingList& findings) 
       Warning(
           findings, server.address,
           StrCat(key, " is ", Printable(at->second), " here and ", Printable(value), " at ", first->address),
-          StrCat("set the same value on all NameServers: mqadmin updateNamesrvConfig -k ", key, " -v VALUE"));
+          StrCat("set the same value on all NameServers: mqadmin updateNamesrvConfig -k ", ShellWord(key),
+                 " -v VALUE"));
     }
   }
 }
@@ -100,7 +101,7 @@ bool DeletesByForce(const BrokerSnapshot& broker) {
   return Trim(ValueOf(broker.config, "cleanFileForciblyEnable")) != "false";
 }
 
-std::string_view DiskSpaceRemedy(const BrokerSnapshot& broker) {
+std::string_view WaysToGainSpace(const BrokerSnapshot& broker) {
   if (UploadsAreOverdue(broker))
     return "restore the uploads to tiered storage (see mqadmin archive), or add disk space";
   if (!DeletesByForce(broker)) {
@@ -110,8 +111,16 @@ std::string_view DiskSpaceRemedy(const BrokerSnapshot& broker) {
   return "free disk space, lower fileReservedTime, or move the store to a larger disk";
 }
 
+std::string DiskSpaceRemedy(const BrokerSnapshot& broker) {
+  const std::string topics = ValueOf(broker.runtime, "mostWrittenTopics");
+  if (topics.empty()) return std::string(WaysToGainSpace(broker));
+  return StrCat(WaysToGainSpace(broker),
+                ". The topics written most in the last day, since the broker started, are ",
+                Printable(topics, 1024), "; a user's send quota also limits retries and dead letters");
+}
+
 // A resource shortage clears once the resource is available again; other failures require a restart.
-std::string_view RemedyOf(const BrokerSnapshot& broker, Reason reason) {
+std::string RemedyOf(const BrokerSnapshot& broker, Reason reason) {
   switch (reason) {
     case Reason::kDiskFull:
       return DiskSpaceRemedy(broker);
@@ -136,11 +145,11 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
     Error(findings, LocationOf(broker), Printable(failure, 512),
           "check the disk, and follow the manual's runbook for the alert OrbitMQMessageUnreadable");
   }
-  const std::string remedy(DiskSpaceRemedy(broker));
+  const std::string remedy = DiskSpaceRemedy(broker);
   if (ValueOf(broker.runtime, "storeWritable") == "false") {
     const std::string rejection = ValueOf(broker.runtime, "storeWriteRejection");
     Error(findings, LocationOf(broker), StrCat("rejecting writes: ", Printable(rejection, 512)),
-          std::string(RemedyOf(broker, ParseReason(ValueOf(broker.runtime, "storeWriteRejectionReason")))));
+          RemedyOf(broker, ParseReason(ValueOf(broker.runtime, "storeWriteRejectionReason"))));
   } else if (fullest >= kDiskError) {
     Error(findings, LocationOf(broker), StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%"), remedy);
   } else if (fullest >= kDiskWarning) {
@@ -159,7 +168,8 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
       Error(findings, LocationOf(broker),
             StrCat("not checked, because access is denied: ", broker.probe_status.text()),
             StrCat("check the credentials; a normal user needs Get on the cluster: mqadmin createAcl -c ",
-                   broker.cluster, " -s User:NAME -r Cluster:", broker.cluster, " -a Get -d Allow"));
+                   ShellWord(broker.cluster), " -s User:NAME -r ", ShellWord("Cluster:" + broker.cluster),
+                   " -a Get -d Allow"));
       continue;
     }
     if (!broker.probe_status.ok()) {
@@ -270,7 +280,7 @@ void ExamineGroups(const ClusterSnapshot& snapshot, FindingList& findings) {
             HasController(members)
                 ? StrCat("find out which broker the controllers elected, and check its log: mqadmin "
                          "getSyncStateSet -b ",
-                         name)
+                         ShellWord(name))
                 : "start the master; if it is already running, an ERROR line in its log explains why it is "
                   "not serving as master");
       continue;
@@ -304,7 +314,7 @@ void ExamineWiped(const ClusterSnapshot& snapshot, FindingList& findings) {
     Warning(findings, name,
             StrCat("producers do not send to this replica group: its write permission was revoked at ",
                    Join(servers, ", ")),
-            StrCat("to accept messages again: mqadmin addWritePerm -b ", name,
+            StrCat("to accept messages again: mqadmin addWritePerm -b ", ShellWord(name),
                    "; the revocation is lost when a NameServer or the master restarts, so set "
                    "brokerPermission=4 on the group's brokers if it must last"));
   }
@@ -317,7 +327,7 @@ void ExamineDrained(const ClusterSnapshot& snapshot, FindingList& findings) {
     Warning(findings, broker.name,
             StrCat("producers do not send to this replica group: it is drained (brokerPermission=",
                    *permission, ")"),
-            StrCat("to accept messages again: mqadmin drainBroker -b ", broker.name, " --undo"));
+            StrCat("to accept messages again: mqadmin drainBroker -b ", ShellWord(broker.name), " --undo"));
   }
 }
 
@@ -408,7 +418,8 @@ void ExamineRoutes(const ClusterSnapshot& snapshot, FindingList& findings) {
     Error(findings, name,
           StrCat("replica group is down but still in the routes of ", Pluralize(std::ssize(topics), "topic"),
                  ", including ", topics.front()),
-          StrCat("start the brokers, or stop clients from sending to them: mqadmin wipeWritePerm -b ", name));
+          StrCat("start the brokers, or stop clients from sending to them: mqadmin wipeWritePerm -b ",
+                 ShellWord(name)));
   }
 }
 

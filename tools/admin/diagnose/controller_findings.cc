@@ -29,10 +29,10 @@ std::string RemedyForNoLeader(const QuorumSnapshot& quorum) {
 std::string RemedyForNoMaster(const std::string& name, const proto::ReplicasInfo& group) {
   // The controllers have no record of earlier masters, so the operator must choose.
   if (group.master_epoch == 0 && NoMasterReason(group).find("electMaster") != std::string::npos) {
-    return StrCat("elect the most recent master: mqadmin electMaster -bn ", name, " -b HOST:PORT");
+    return StrCat("elect the most recent master: mqadmin electMaster -bn ", ShellWord(name), " -b HOST:PORT");
   }
-  return StrCat("start a broker that was in sync, as listed by mqadmin getSyncStateSet -b ", name,
-                "; to decommission the entire group: mqadmin cleanBrokerMetadata -bn ", name);
+  return StrCat("start a broker that was in sync, as listed by mqadmin getSyncStateSet -b ", ShellWord(name),
+                "; to decommission the entire group: mqadmin cleanBrokerMetadata -bn ", ShellWord(name));
 }
 
 void ExamineQuorum(const QuorumSnapshot& quorum, FindingList& findings) {
@@ -109,10 +109,10 @@ void ExamineReplica(const std::string& name, const ReplicaState& replica, Findin
   std::string reason = Printable(replica.reason, kReasonBytesMax);
   if (reason.empty() && !replica.alive) reason = "broker is not alive";
   std::string remedy =
-      replica.alive
-          ? StrCat("watch mqadmin getSyncStateSet -b ", name, "; if this persists, see the broker's log")
-          : StrCat("start the broker; if it is decommissioned: mqadmin cleanBrokerMetadata -bn ", name,
-                   " -b ", replica.id);
+      replica.alive ? StrCat("watch mqadmin getSyncStateSet -b ", ShellWord(name),
+                             "; if this persists, see the broker's log")
+                    : StrCat("start the broker; if it is decommissioned: mqadmin cleanBrokerMetadata -bn ",
+                             ShellWord(name), " -b ", replica.id);
   const std::string_view state = !replica.in_sync ? "not in sync"
                                  : replica.alive  ? "in sync, but unhealthy"
                                                   : "down, but still eligible for election";
@@ -147,7 +147,7 @@ void ExamineGroup(const std::string& name, const proto::ReplicasInfo& group, con
              remedy,
              "; to continue with fewer copies, at the risk of losing messages on the next failure: mqadmin "
              "updateBrokerConfig -b ",
-             Printable(master->address), " -k minInSyncReplicas -v ", in_sync)});
+             ShellWord(master->address), " -k minInSyncReplicas -v ", ShellWord(StrCat(in_sync)))});
   } else if (in_sync == 1) {
     findings.push_back({Severity::kWarning, name,
                         "only the master is in sync: new messages have one copy, and no broker can take over",
@@ -171,10 +171,10 @@ void ExamineControllers(const ClusterSnapshot& snapshot, std::vector<Finding>& f
   for (const auto& [address, config] : snapshot.controller_configs) {
     const auto unclean = config.find("enableElectUncleanMaster");
     if (unclean == config.end() || unclean->second != "true") continue;
-    findings.push_back(
-        {Severity::kWarning, StrCat("controller ", address),
-         "allows unclean elections, which can lose acknowledged messages",
-         StrCat("mqadmin updateControllerConfig -a ", address, " -k ", unclean->first, " -v false")});
+    findings.push_back({Severity::kWarning, StrCat("controller ", address),
+                        "allows unclean elections, which can lose acknowledged messages",
+                        StrCat("mqadmin updateControllerConfig -a ", ShellWord(address), " -k ",
+                               ShellWord(unclean->first), " -v false")});
   }
   for (const QuorumSnapshot& quorum : snapshot.quorums) {
     ExamineQuorum(quorum, findings);

@@ -83,12 +83,12 @@ Finding LagFinding(const std::string& group, const GroupSnapshot& snapshot) {
   const std::string skip = slowest.queue_id == proto::kAllLiteTopicsQueueId
                                ? ""
                                : StrCat("; if the backlog is not needed: mqadmin skipAccumulatedMessage -g ",
-                                        group, " -t ", Printable(slowest.topic));
+                                        ShellWord(group), " -t ", ShellWord(slowest.topic));
   return {Severity::kWarning, StrCat("group ", group),
           StrCat("lag is ", Pluralize(TotalLag(snapshot), "message"),
                  LagIsGrowing(snapshot) ? " and growing" : "", "; the oldest has waited for ",
                  LagAgeMs(snapshot) / 1000, " s", cause),
-          StrCat("find the cause: mqadmin why ", group, skip)};
+          StrCat("find the cause: mqadmin why ", ShellWord(group), skip)};
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ Status CheckNoController(const std::string& broker, Members members) {
       StrCat("controllers elect the master of ", broker,
              " (enableControllerMode), and an old master rejoins automatically. Nothing was changed; to "
              "choose the master: mqadmin electMaster -bn ",
-             broker, " -b HOST:PORT"));
+             ShellWord(broker), " -b HOST:PORT"));
 }
 
 // Returns the master's report on this slave's connection, or null if it cannot be identified. The
@@ -175,7 +175,7 @@ Result<SwitchPlan> PlanSwitch(const std::string& broker, Members members, const 
     if (caught_up.ok()) return caught_up;
     return Reject(
         StrCat(caught_up.text(), ". Nothing was changed; wait until mqadmin haStatus -b ",
-               master->address.ToString(),
+               ShellWord(master->address.ToString()),
                " no longer warns about a lagging slave, and check the slave's log if the lag persists"));
   });
   if (!target.ok()) return target.status();

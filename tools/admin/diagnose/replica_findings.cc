@@ -71,7 +71,7 @@ void ExamineSplitBrain(const BrokerSnapshot& master, FindingList& findings) {
            ", stopped serving when it detected this one; messages that exist only there cannot be consumed"),
        StrCat("back up its store if you need those messages, then rejoin it as a slave: mqadmin switchMaster "
               "-b ",
-              master.name, " --rejoin ", other)});
+              ShellWord(master.name), " --rejoin ", ShellWord(other))});
 }
 
 void ExamineIsolation(const BrokerSnapshot& broker, FindingList& findings) {
@@ -94,7 +94,7 @@ void ExamineLog(const BrokerSnapshot& broker, FindingList& findings) {
          StrCat("the log was truncated at offset ", from,
                 ", where it was torn or differed from the master's log; a copy is in ", Printable(directory)),
          StrCat("to search the copy for missing messages, run on that host: mqstore dump ",
-                Printable(directory), " --from-offset ", from, " --text; then delete the directory")});
+                ShellWord(directory), " --from-offset ", from, " --text; then delete the directory")});
   }
   const auto state = broker.runtime.find("haState");
   if (state == broker.runtime.end() || state->second != "diverged") return;
@@ -102,16 +102,16 @@ void ExamineLog(const BrokerSnapshot& broker, FindingList& findings) {
   const std::string promote =
       HasController(broker)
           ? StrCat("set enableElectUncleanMaster=true on the controllers, then run mqadmin electMaster -bn ",
-                   broker.name, " -b ", broker.address)
-          : StrCat("stop the master, then run mqadmin switchMaster -b ", broker.name, " --force");
+                   ShellWord(broker.name), " -b ", ShellWord(broker.address))
+          : StrCat("stop the master, then run mqadmin switchMaster -b ", ShellWord(broker.name), " --force");
   findings.push_back(
       {Severity::kError, LocationOf(broker),
        "diverged: the slave's log has no record in common with the master's; the slave keeps its "
        "log and is not replicating",
        StrCat("decide which log to keep. To keep the slave's: ", promote,
-              ". To keep the master's: mqadmin updateBrokerConfig -b ", broker.address,
+              ". To keep the master's: mqadmin updateBrokerConfig -b ", ShellWord(broker.address),
               " -k discardedLogEnd -v ",
-              end == broker.runtime.end() ? "(its commitLogMaxOffset)" : Printable(end->second))});
+              end == broker.runtime.end() ? "(its commitLogMaxOffset)" : ShellWord(end->second))});
 }
 
 int64_t LogEndOf(const BrokerSnapshot& broker) {

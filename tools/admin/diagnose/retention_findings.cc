@@ -88,7 +88,7 @@ void ExamineArchiveProgress(const BrokerSnapshot& broker, int64_t now_ms, Findin
     findings.push_back(
         {Severity::kWarning, broker.name, "tiered storage is paused; " + waiting,
          StrCat("unless this is a restored copy whose original still exists: mqadmin archive --resume -b ",
-                broker.address)});
+                ShellWord(broker.address))});
   } else if (archive.state == ArchiveState::kOn && UploadsAreOverdue(broker)) {
     findings.push_back({Severity::kWarning, broker.name,
                         StrCat("tiered storage is ", archive.lag_ms / 60'000, " minutes behind; ", waiting),

@@ -23,7 +23,8 @@ UnsavedSettingWarning DescribeUnsaved(size_t server, const std::string& file,
     warning.remedy = StrCat("change the value in ", Printable(setting.overridden_by),
                             " where the server is started; it overrides the configuration file");
   } else if (file.empty()) {
-    warning.remedy = StrCat("the server has no configuration file; start it with --set ", line,
+    warning.remedy = StrCat("the server has no configuration file; start it with --set ",
+                            ShellWord(StrCat(setting.key, "=", setting.value)),
                             ", or with -c and a file that has this line");
   } else {
     warning.remedy = StrCat("set ", line, " in ", path,

@@ -8,29 +8,6 @@
 #include "tools/admin/client/extension_call.h"
 
 namespace orbitmq::tools::console {
-namespace {
-
-// Operators paste the command into a shell, and a message or a name can contain anything.
-std::string ShellWord(std::string_view text) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:=@_";
-  if (!text.empty() && text.find_first_not_of(kPlain) == text.npos) return std::string(text);
-  const auto is_visible = [](char c) { return c >= ' ' && c <= '~'; };
-  const bool visible = std::ranges::all_of(text, is_visible);
-  std::string word = visible ? "'" : "$'";
-  for (const char c : text) {
-    if (visible) {
-      word += c == '\'' ? std::string_view(R"('\'')") : std::string_view(&c, 1);
-    } else if (is_visible(c) && c != '\'' && c != '\\') {
-      word += c;
-    } else {
-      AppendHex(c, word += "\\x");
-    }
-  }
-  return word + "'";
-}
-
-}  // namespace
 
 ApiCall::ApiCall(Workspace& workspace, Report& report, Parameters parameters)
     : workspace_(workspace),

@@ -47,7 +47,9 @@ const SETTING = /\b(?:lower|raise) ([a-z]+[A-Z]\w+)/g;
 
 /** `subject` has the consumer group, or the brokerName and the address of the broker, that it is about. */
 export function remedy(text, subject) {
-  const optionsOf = (words) => Object.fromEntries([...words.matchAll(OPTION)].map((one) => one.slice(1)));
+  const unquoted = (word) => word?.replace(/^'(.*)'$/, '$1');
+  const optionsOf = (words) =>
+    Object.fromEntries([...words.matchAll(OPTION)].map(([, name, value]) => [name, unquoted(value)]));
   const links = [
     ...[...text.matchAll(COMMAND)]
       .filter(([, name]) => Object.hasOwn(COMMANDS, name))

@@ -36,7 +36,7 @@ Status RunDoctor(Session& session) {
     const auto hints = std::ranges::find(findings, Severity::kHint, &Finding::severity);
     findings.insert(
         hints, {Severity::kWarning, "mqadmin", StrCat("every local user can access the secret in ", path),
-                StrCat("run chmod o-rwx ", path)});
+                StrCat("run chmod o-rwx ", ShellWord(path))});
   }
   for (const Finding& finding : findings) {
     errors += finding.severity == Severity::kError ? 1 : 0;

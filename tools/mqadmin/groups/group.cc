@@ -76,8 +76,8 @@ Status ShowProgress(Session& session, const std::string& group) {
   out.Field("lag", diff_total, StrCat("Consume Diff Total: ", diff_total));
   out.Field("inFlight", in_flight_total, StrCat("Consume Inflight Total: ", in_flight_total));
   if (const std::string parent = LiteParentIn(stats); !parent.empty() && !out.for_scripts())
-    out.Line(
-        StrCat("Queue -1 sums up all lite topics; see mqadmin getLiteGroupInfo -p ", parent, " -g ", group));
+    out.Line(StrCat("Queue -1 sums up all lite topics; see mqadmin getLiteGroupInfo -p ", ShellWord(parent),
+                    " -g ", ShellWord(group)));
   return {};
 }
 

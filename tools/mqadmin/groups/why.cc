@@ -125,11 +125,11 @@ Status ExplainOneLiteTopic(Session& session, const proto::GetLiteGroupRequestHea
     if (exists && report.state == proto::lite_state::kAbsent) continue;
     const bool disabled =
         report.total_lag_count > 0 && IsConsumptionDisabled(session.cluster(), report, broker);
-    const std::string text =
-        disabled ? StrCat("consumption disabled: consumeEnable=false; lag is ",
-                          Pluralize(report.total_lag_count, "message"),
-                          "; enable it with mqadmin updateSubGroup -g ", query.group, " -s true -c CLUSTER")
-                 : ExplainLiteTopic(report);
+    const std::string text = disabled ? StrCat("consumption disabled: consumeEnable=false; lag is ",
+                                               Pluralize(report.total_lag_count, "message"),
+                                               "; enable it with mqadmin updateSubGroup -g ",
+                                               ShellWord(query.group), " -s true -c CLUSTER")
+                                      : ExplainLiteTopic(report);
     session.out().Line(StrCat(query.lite_topic, " on ", broker, ": ", text));
     session.out().Append("brokers", Json::Object({{"brokerName", broker},
                                                   {"state", disabled ? "disabled" : report.state},

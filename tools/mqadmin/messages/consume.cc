@@ -136,8 +136,9 @@ class TopicReader final {
     auto spans = QueuesToRead(session_.cluster(), topic, options_);
     if (!spans.ok()) return spans.status();
     if (spans->empty()) {
-      return {StatusCode::kNotFound,
-              StrCat("topic ", topic, " has no readable queues; see mqadmin topicRoute -t ", topic)};
+      return {
+          StatusCode::kNotFound,
+          StrCat("topic ", topic, " has no readable queues; see mqadmin topicRoute -t ", ShellWord(topic))};
     }
     for (QueueSpan& span : *spans) {
       if (unreachable_.contains(span.broker)) continue;

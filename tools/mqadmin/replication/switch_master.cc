@@ -35,8 +35,8 @@ void PrintRejoinCommand(Session& session, const PreparedSwitch& prepared) {
   }
   std::vector<std::string> servers;
   for (const Endpoint& server : session.admin().name_servers()) servers.push_back(server.ToString());
-  const std::string command = StrCat("mqadmin switchMaster -n '", Join(servers, ";"), "' -b ",
-                                     prepared.broker, " --rejoin ", address);
+  const std::string command = StrCat("mqadmin switchMaster -n ", ShellWord(Join(servers, ";")), " -b ",
+                                     ShellWord(prepared.broker), " --rejoin ", ShellWord(address));
   std::string text = "When the old master restarts, it serves no clients until you rejoin it as a slave";
   if (address == "ADDRESS") {
     StrAppend(text, " (ADDRESS is its listen address",

@@ -220,14 +220,15 @@ Result<std::string> SaveWithContext(Session& session, const SecurityDirectory& d
                                     const std::string& name_servers) {
   if (session.args().Has("no-context")) {
     if (Status saved = directory.Save(session); !saved.ok()) return saved;
-    return StrCat("-n '", session.args().Text("namesrvAddr", name_servers), "' --credentials ",
-                  directory.PathOf("admin.credentials"), " --tls-ca ", directory.PathOf("ca.pem"));
+    return StrCat("-n ", ShellWord(session.args().Text("namesrvAddr", name_servers)), " --credentials ",
+                  ShellWord(directory.PathOf("admin.credentials")), " --tls-ca ",
+                  ShellWord(directory.PathOf("ca.pem")));
   }
   const auto context = ContextOfOptions(session, directory, name_servers);
   if (!context.ok()) return context.status();
   if (Status saved = directory.Save(session); !saved.ok()) return saved;
   if (Status saved = SaveContext(session, directory, *context); !saved.ok()) return saved;
-  return StrCat("--context ", context->name);
+  return StrCat("--context ", ShellWord(context->name));
 }
 
 }  // namespace orbitmq::tools

@@ -118,9 +118,9 @@ Status TakeRotationStep(Session& session, const SecurityDirectory& directory, co
   if (Status confirmed = step.risk.empty() ? Status() : session.Confirm(step.risk); !confirmed.ok())
     return confirmed;
   if (Status saved = directory.Save(session); !saved.ok() || session.dry_run()) return saved;
-  session.out().Line(
-      StrCat("\nNext:\n  - Copy ", Join(step.for_servers, " and "), " to every server",
-             directory.Exists("deploy.sh") ? StrCat(": sh ", directory.PathOf("deploy.sh")) : "."));
+  session.out().Line(StrCat(
+      "\nNext:\n  - Copy ", Join(step.for_servers, " and "), " to every server",
+      directory.Exists("deploy.sh") ? StrCat(": sh ", ShellWord(directory.PathOf("deploy.sh"))) : "."));
   if (!step.for_clients.empty()) session.out().Line(StrCat("  - ", step.for_clients));
   session.out().Line("  - Then run this command again.");
   return {};

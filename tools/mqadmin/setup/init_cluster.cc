@@ -68,7 +68,9 @@ Status InitCluster(Session& session) {
     session.Warn("no other machine may read the metrics; run this command again with --prometheus ADDRESS");
   if (session.dry_run() || changed.empty()) return {};
   Output& out = session.out();
-  out.Line(StrCat("\nNext:\n  sh ", directory.PathOf("deploy.sh"), " ", Join(changed, " ")));
+  std::string deploy = StrCat("sh ", ShellWord(directory.PathOf("deploy.sh")));
+  for (const std::string& host : changed) StrAppend(deploy, " ", ShellWord(host));
+  out.Line(StrCat("\nNext:\n  ", deploy));
   out.Line(StrCat("  mqadmin doctor ", *connection_options));
   if (previous_count > 0 && group_count > previous_count)
     out.Line("Then put topics on each new replica group with mqadmin extendTopics.");

@@ -16,8 +16,8 @@ ORBITMQ_BODY_CODEC(LiteGroupReport)
 Status OffsetsArePerLiteTopic(std::string_view group, std::string_view parent) {
   return {StatusCode::kInvalidArgument,
           StrCat("lite group ", group, " has an offset in each lite topic, and none in ", parent,
-                 "; to move one, run mqadmin resetOffsetByTime or skipAccumulatedMessage with -t '",
-                 LiteQueueName(parent, "NAME"), "'")};
+                 "; to move one, run mqadmin resetOffsetByTime or skipAccumulatedMessage with -t ",
+                 ShellWord(LiteQueueName(parent, "NAME")))};
 }
 
 }  // namespace orbitmq::proto

@@ -235,6 +235,13 @@ TEST(Doctor, StoreRejectsWrites_RemedyMatchesCause) {
   }
 }
 
+TEST(Doctor, FullDisk_NamesTheMostWrittenTopics) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  snapshot.brokers[0].runtime["commitLogDiskRatio"] = "0.87";
+  snapshot.brokers[0].runtime["mostWrittenTopics"] = "%DLQ%g (1.0 GiB)";
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, " are %DLQ%g (1.0 GiB)", ExamineCluster(snapshot).at(0).remedy);
+}
+
 TEST(Doctor, ReplicationProblems_AreReported) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.brokers[0].replication->ha_connection_info.clear();

@@ -29,7 +29,8 @@ GroupSummary SummarizeGroup(Cluster& cluster, const std::string& group) {
   const bool broadcasts = members.ok() && members->message_model == proto::MessageModel::kBroadcasting;
   if (count > 0 && !broadcasts && shown.status().code() == StatusCode::kNotFound) {
     cluster.observer().ReportIncomplete(
-        StrCat("group ", group, " has not consumed any message yet; for its lag, see mqadmin why ", group));
+        StrCat("group ", group, " has not consumed any message yet; for its lag, see mqadmin why ",
+               ShellWord(group)));
   }
   return {count,
           version,
@@ -59,7 +60,8 @@ Status WithoutOffsets(Cluster& cluster, const std::string& group, const Status& 
   if (members->message_model == proto::MessageModel::kBroadcasting) {
     return {StatusCode::kNotFound,
             StrCat("Not found the consumer group consume stats: group ", group,
-                   " is broadcasting, so its members store their offsets locally; see mqadmin why ", group)};
+                   " is broadcasting, so its members store their offsets locally; see mqadmin why ",
+                   ShellWord(group))};
   }
   return {StatusCode::kNotFound,
           StrCat("Not found the consumer group consume stats: group ", group, " has members online (",

@@ -74,8 +74,9 @@ std::string ExplainLiteTopic(const proto::LiteGroupReport& report) {
   if (report.state == lite::kNoSubscriber)
     return StrCat("no subscriber: no client of the group subscribes to it; ", lag);
   if (report.state != lite::kBlocked) return StrCat("ready: a subscriber's next pop can receive it; ", lag);
-  return StrCat("blocked: a message is in flight; ", lag, "; see mqadmin inFlight -g ", report.group, " -t '",
-                LiteQueueName(report.parent_topic, report.lite_topic.value_or("")), "'");
+  return StrCat("blocked: a message is in flight; ", lag, "; see mqadmin inFlight -g ",
+                ShellWord(report.group), " -t ",
+                ShellWord(LiteQueueName(report.parent_topic, report.lite_topic.value_or(""))));
 }
 
 Json::Members ToJson(const LaggingLiteTopic& topic) {

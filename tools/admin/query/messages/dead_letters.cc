@@ -58,7 +58,8 @@ Result<DeadLetterPage> PullDeadLetterPage(Cluster& cluster, const Endpoint& brok
   auto reply = cluster.admin().Call(&net::BrokerStub::Pull, broker, header);
   if (reply.status().wire_code() == proto::ResponseCode::kNoPermission) {
     return reply.status().Annotate(StrCat("if the topic is not readable, run mqadmin updateTopicPerm -b ",
-                                          broker.ToString(), " -t ", header.topic, " -p 6"));
+                                          ShellWord(broker.ToString()), " -t ", ShellWord(header.topic),
+                                          " -p 6"));
   }
   if (!reply.ok()) return reply.status();
   return DeadLetterPage{
