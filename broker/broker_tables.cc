@@ -159,8 +159,9 @@ Status BrokerTables::Load(const Dependencies& deps) {
   if (!status.ok()) return status;
   topics_loaded_.store(true);
   offsets->SetFollower(options->broker_role == BrokerRole::kSlave);
-  auto loaded_services = LoadServices({deps.env, deps.disk, deps.options, deps.identity, *topics, *groups,
-                                       *offsets, deps.clients, deps.stats, deps.limits, deps.read_pool});
+  auto loaded_services =
+      LoadServices({deps.env, deps.disk, deps.options, deps.identity, *topics, *groups, *offsets,
+                    deps.clients, deps.stats, deps.limits, *quota_ledger, deps.read_pool});
   if (!loaded_services.ok()) return loaded_services.status();
   services = *std::move(loaded_services);
   return {};

@@ -52,7 +52,7 @@ struct Handlers final {
     GroupTable& groups;
     UserTable& users;
     QuotaTable& quotas;
-    const QuotaLedger& quota_ledger;
+    QuotaLedger& quota_ledger;
     ConsumerOffsets& offsets;
     ClientTable& clients;
     QueueLocks& locks;

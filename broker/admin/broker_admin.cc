@@ -285,6 +285,14 @@ void BrokerAdmin::AddTraffic(Table& table) const {
   table["EndTransactionThreadPoolQueueCapacity"] = "0";
 }
 
+void BrokerAdmin::AddMostWrittenTopics(Table& table) const {
+  constexpr size_t kShownMax = 3;
+  for (const auto& [topic, bytes] : deps_.stats.MostWrittenTopics(kShownMax)) {
+    std::string& text = table["mostWrittenTopics"];
+    StrAppend(text, text.empty() ? "" : ", ", topic, " (", HumanBytes(static_cast<uint64_t>(bytes)), ")");
+  }
+}
+
 // OrbitMQ extensions: whether the store can be written and read, and the results of startup recovery.
 void BrokerAdmin::AddStoreHealth(Table& table) const {
   const Status writable = deps_.store.writable();
@@ -372,6 +380,11 @@ void BrokerAdmin::AddStore(Table& table) const {
   table["commitLogDiskRatio"] = ratio;
   table["consumeQueueDiskRatio"] = proto::FormatJavaDouble(stats.root_disk_used_ratio);
   table[StrCat("commitLogDiskRatio_", CommitLogDirectory(*options))] = ratio;
+  // Only doctor needs this, for a disk that is filling up, and it takes a scan of all statistics.
+  constexpr double kFillingRatio = 0.85;
+  if (std::max(stats.disk_used_ratio, stats.root_disk_used_ratio) >= kFillingRatio ||
+      !deps_.store.writable().ok())
+    AddMostWrittenTopics(table);
   if (auto space = deps_.env.files().Space(options->store_path_root_dir); space.ok()) {
     table["commitLogDirCapacity"] =
         StrCat("Total : ", HumanBytes(space->total_bytes), ", Free : ", HumanBytes(space->free_bytes), ".");

@@ -88,6 +88,7 @@ class BrokerAdmin final {
   void AddIdentity(Table& table) const;
   void AddTraffic(Table& table) const;
   void AddStore(Table& table) const;
+  void AddMostWrittenTopics(Table& table) const;
   void AddStoreHealth(Table& table) const;
   void AddReplication(Table& table) const;
 

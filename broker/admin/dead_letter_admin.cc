@@ -147,6 +147,9 @@ void DeadLetterAdmin::Resend(net::ServerRequest request) {
     if (prepared.code() == StatusCode::kBusy) return reply_waiting(prepared.text());
     if (!prepared.ok()) batch.reply.results[i] = ResultWith(proto::resend_outcome::kFailed, prepared.text());
   }
+  const QuotaLedger::Cost cost{std::ssize(batch.copies), static_cast<int64_t>(batch.bytes)};
+  if (cost.messages > 0 && !deps_.quotas.AdmitCopies(batch.request.holder().user, cost).ok())
+    return reply_waiting("the user's send quota (see mqadmin quotas)");
   AppendCopies(std::move(batch));
 }
 
@@ -301,6 +304,7 @@ void DeadLetterAdmin::AppendCopies(Batch prepared) {
   const auto remaining = std::make_shared<std::atomic<size_t>>(copies.size());
   appending_.store(true);
   for (auto& copy : copies) {
+    deps_.stats.RecordCopy(copy.second.queue.topic, std::ssize(copy.second.draft.bytes));
     copy.second.done = [this, batch, remaining, index = copy.first](const store::AppendResult& receipt) {
       if (!receipt.ok()) {
         const bool maybe_stored = receipt.status().persisted() == Persisted::kMaybe;

@@ -15,6 +15,8 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/quota/quota_ledger.h"
+#include "broker/stats/broker_stats.h"
 #include "remoting/rpc/rpc_server.h"
 #include "store/api/message_store.h"
 
@@ -35,6 +37,8 @@ class DeadLetterAdmin final {
     ConsumerOffsets& offsets;
     const ClientTable& clients;
     store::MessageStore& store;
+    BrokerStats& stats;
+    QuotaLedger& quotas;
   };
   explicit DeadLetterAdmin(Dependencies deps) : deps_(deps), history_(deps.store) {}
 

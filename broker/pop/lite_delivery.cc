@@ -23,7 +23,6 @@ constexpr Duration kConcurrentClaimTime = std::chrono::seconds(2);
 Status LiteDelivery::Apply(const LiteChange& change, const net::ServerRequest& request) {
   using enum LiteChange::Action;
   LiteClient& client = table_.FindOrCreate(change.client);
-  client.user = request.holder().user;
   client.peer = request.peer();
   client.last_seen = deps_.service.env.clock().Monotonic();
   if (change.action == kReplace || change.action == kRemoveAll) RemoveUnlisted(client, change);
@@ -53,6 +52,14 @@ Status LiteDelivery::Unsubscribe(LiteClient& client, const LiteChange& change, H
 
 Status LiteDelivery::Subscribe(LiteClient& client, const LiteChange& change, Holder sender) {
   if (Status admitted = CheckLimits(client, change); !admitted.ok()) return admitted;
+  // Each new subscription is written to the log, and so is its removal, which must never be rejected.
+  int64_t bytes = 0;
+  for (const auto& [queue, start] : change.queues) {
+    if (client.StateOf(queue) != LiteState::kSubscribed) bytes += 2 * std::ssize(ParseLiteQueue(queue)->name);
+  }
+  if (bytes > 0) {
+    if (Status s = deps_.service.quotas.AdmitCopies(sender.user, {.bytes = bytes}); !s.ok()) return s;
+  }
   for (const auto& [queue, start] : change.queues) {
     if (change.action == LiteChange::Action::kReplace) {
       Confirm(client, queue, change.settings);
@@ -75,7 +82,7 @@ Status LiteDelivery::CheckLimits(const LiteClient& client, const LiteChange& cha
   }
   if (added == 0) return {};
   if (Status s = CheckLiteClientQuota(change.settings, client.subscribed_count + added); !s.ok()) return s;
-  return deps_.service.limits[Limit::kLiteSubscriptions].CheckReserve({client.name.group, client.user},
+  return deps_.service.limits[Limit::kLiteSubscriptions].CheckReserve({client.name.group, client.name.user},
                                                                       added);
 }
 
@@ -140,7 +147,8 @@ void LiteDelivery::Evict(LiteClient& client, const std::string& queue) {
   proto::NotifyUnsubscribeLiteRequestHeader notice{client.name.client_id, client.name.group,
                                                    std::string(ParseLiteQueue(queue)->name)};
   // A gRPC client's requests may come through any endpoint, but only one has its Telemetry stream.
-  const auto member = deps_.service.clients.FindMember(client.name.group, client.name.client_id);
+  const auto member =
+      deps_.service.clients.FindMember(client.name.group, client.name.client_id, client.name.user);
   const std::weak_ptr<net::Peer> peer =
       member && member->grpc && member->reachable ? member->peer : client.peer;
   // A deposed master must not make a client unsubscribe.
@@ -233,7 +241,7 @@ void LiteDelivery::RemoveSilentClients() {
 void LiteDelivery::RemoveClientsOf(std::string_view user) {
   for (auto next = table_.clients().begin(); next != table_.clients().end();) {
     LiteClient& client = next++->second;
-    if (client.user == user) table_.Remove(client);
+    if (client.name.user == user) table_.Remove(client);
   }
 }
 

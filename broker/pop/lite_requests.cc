@@ -56,7 +56,7 @@ struct LiteChangeDecoder {
     if (!action) return Reject(ResponseCode::kInvalidParameter, "unknown action ", Printable(entry.action));
     if (!Check(CheckLiteClientId(entry.client_id)) || !Check(CheckTopicName(entry.topic))) return false;
     change.action = *action;
-    change.client = {entry.group, entry.topic, entry.client_id};
+    change.client = {entry.group, entry.topic, entry.client_id, std::string(request.holder().user)};
     change.settings = FindLiteSettings(broker.groups, entry.group).value_or(proto::LiteGroupSettings{});
     change.version = entry.version;
     // A client may always leave, even if its group or topic has changed.

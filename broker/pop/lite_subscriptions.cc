@@ -68,7 +68,7 @@ void LiteSubscriptions::SetUnlogged(LiteClient& client, const std::string& queue
   subscription.state = state;
   if (before != LiteState::kNone) return;
   subscription.reservation =
-      context_.service.limits[Limit::kLiteSubscriptions].ForceReserve({client.name.group, client.user});
+      context_.service.limits[Limit::kLiteSubscriptions].ForceReserve({client.name.group, client.name.user});
   ++size_;
 }
 
@@ -95,7 +95,8 @@ void LiteSubscriptions::Log(const LiteClient& client, std::string_view queue, Li
   ByteWriter out(record.entries);
   if (std::exchange(record.selected_client, client.id) != client.id) {
     out.Write(kLiteClientEntry);
-    for (const auto* text : {&client.name.group, &client.name.parent, &client.name.client_id, &client.user})
+    for (const auto* text :
+         {&client.name.group, &client.name.parent, &client.name.client_id, &client.name.user})
       WriteShortText(out, *text);
   }
   out.Write(kLiteStateEntry);
@@ -110,15 +111,13 @@ bool LiteSubscriptions::OwnsEntry(uint8_t type) {
 bool LiteSubscriptions::ApplyEntry(uint8_t type, ByteReader& in) {
   LiteClient::Name& name = replayed_name_;
   if (type == kLiteClientEntry) {
-    for (auto* text : {&name.group, &name.parent, &name.client_id, &replayed_user_})
-      *text = ReadShortText(in);
+    for (auto* text : {&name.group, &name.parent, &name.client_id, &name.user}) *text = ReadShortText(in);
     return in.ok();
   }
   const auto state = static_cast<LiteState>(in.Read<uint8_t>());
   const std::string queue = LiteQueueName(name.parent, ReadShortText(in));
   if (!in.ok() || state > LiteState::kEvicted || name.client_id.empty() || !IsLiteQueue(queue)) return false;
   LiteClient& client = FindOrCreate(name);
-  client.user = replayed_user_;
   SetUnlogged(client, queue, state);
   RemoveIfUnused(client);
   return true;

@@ -30,6 +30,7 @@ struct LiteClient {
     std::string group{};
     std::string parent{};
     std::string client_id{};  // Empty for a wildcard group.
+    std::string user{};       // Likewise, and without access control. Users may have equal client ids.
     friend auto operator<=>(const Name&, const Name&) = default;
   };
   struct Subscription {
@@ -42,7 +43,6 @@ struct LiteClient {
 
   uint64_t id = 0;  // Never reused.
   Name name{};
-  std::string user{};  // Who holds its share of the limit.
   // By lite queue. Only LiteSubscriptions adds and removes entries and changes their state.
   std::map<std::string, Subscription, std::less<>> subscriptions{};
   int64_t subscribed_count = 0;
@@ -106,7 +106,6 @@ class LiteSubscriptions final {
   size_t size_ = 0;
   // The client that the following entries of a replayed record refer to.
   LiteClient::Name replayed_name_;
-  std::string replayed_user_;
   std::pair<LiteClient::Name, std::string> snapshot_cursor_;  // The next client and lite queue.
 };
 

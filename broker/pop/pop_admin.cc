@@ -150,8 +150,11 @@ class SubscriptionTableView final : public LiteSubscriberView {
     proto::LiteClientReport report{
         .client_id = name.client_id, .group = name.group, .parent_topic = name.parent_topic};
     if (table_ == nullptr) return report;
-    const auto found = table_->clients().find({name.group, name.parent_topic, name.client_id});
-    if (found == table_->clients().end()) return report;
+    // The request names no user, so take the first one with this client id.
+    const auto found = table_->clients().lower_bound({name.group, name.parent_topic, name.client_id});
+    if (found == table_->clients().end() ||
+        found->first != LiteClient::Name{name.group, name.parent_topic, name.client_id, found->first.user})
+      return report;
     const LiteClient& client = found->second;
     report.last_access_time =
         clock_.WallMillis() -

@@ -45,7 +45,9 @@ std::vector<std::string> WatchedTopicsOf(const PopPoll& poll) {
   return topics;
 }
 
-LiteClient::Name LiteClientOf(const PopPoll& poll) { return {poll.group, poll.topic, *poll.lite_client}; }
+LiteClient::Name LiteClientOf(const PopPoll& poll) {
+  return {poll.group, poll.topic, *poll.lite_client, poll.lite_user};
+}
 
 PopSubscription SubscriptionOfPoll(const PopPoll& poll) {
   return poll.lite_client ? PopSubscriptionOf(LiteClientOf(poll)) : PopSubscription(poll.group, poll.topic);
@@ -54,7 +56,7 @@ PopSubscription SubscriptionOfPoll(const PopPoll& poll) {
 }  // namespace
 
 PopSubscription PopSubscriptionOf(const LiteClient::Name& client) {
-  return {client.group, StrCat(client.parent, '/', client.client_id)};
+  return {client.group, StrCat(client.parent, '/', client.user, '\n', client.client_id)};
 }
 
 void PopArrivals::Watch(const std::string& topic, const PopSubscription& subscription) {

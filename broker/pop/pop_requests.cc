@@ -66,6 +66,7 @@ class PopRequestDecoder final {
   void SetLiteClient(PopPoll& poll, std::string_view client_id) const {
     const auto settings = FindLiteSettings(broker_.groups, poll.group);
     poll.lite_client = settings && settings->wildcard ? std::string_view() : client_id;
+    if (!poll.lite_client->empty()) poll.lite_user = request_.holder().user;
   }
 
   std::optional<PopOperation> Notification() {

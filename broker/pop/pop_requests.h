@@ -38,6 +38,7 @@ struct PopPoll {
   bool wake_one = false;       // See proto::kWakeOneKey.
   // Set for a pop of the lite topics below `topic`: LiteClient::Name::client_id.
   std::optional<std::string> lite_client{};
+  std::string lite_user{};  // LiteClient::Name::user.
 };
 
 // Messages of one queue whose receipt handles have the same popTime.

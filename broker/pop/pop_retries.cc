@@ -301,6 +301,7 @@ std::optional<PopRetries::Copy> PopRetries::BeginCopy(const PopMessageRef& ref, 
     OnCopyFailed(ref, {StatusCode::kUnavailable, writable.text()});
     return std::nullopt;
   }
+  if (WaitsForQuota(ref, message, {})) return std::nullopt;  // Saves reading the message.
   if (!original) original = ReadMessageInMemory(deps_.store, queue.queue, offset);
   if (!original) {
     // With kNever, an ordered pop would deliver it again.
@@ -317,9 +318,20 @@ std::optional<PopRetries::Copy> PopRetries::BeginCopy(const PopMessageRef& ref, 
     OnCopyFailed(ref, append.status());
     return std::nullopt;
   }
+  if (WaitsForQuota(ref, message, {1, std::ssize(append->draft.bytes)})) return std::nullopt;
   deps_.tracker.Put(queue, offset, message);
   copying_bytes_ += append->draft.bytes.size();
   return Copy{ref, *std::move(append)};
+}
+
+// The message stays in flight meanwhile, so the wait costs no attempt. It must not hold up retention.
+bool PopRetries::WaitsForQuota(const PopMessageRef& ref, const InFlightMessage& message,
+                               QuotaLedger::Cost cost) {
+  if (in_expiring_segment_.contains(ref) ||
+      deps_.service.quotas.AdmitCopies(message.holder().user, cost).ok())
+    return false;
+  ScheduleRetry(ref, kCopyRetryDelay);
+  return true;
 }
 
 // An ordered consumer stops at the first failed message, so the deliveries after it do not count as attempts.
@@ -391,6 +403,7 @@ void PopRetries::AppendCopies(std::vector<Copy> copies, const Status& journaled)
       ScheduleRetry(copy.ref, kCopyRetryDelay);
       continue;
     }
+    deps_.service.stats.RecordCopy(copy.append.queue.topic, static_cast<int64_t>(bytes));
     copy.append.done = lifetime_.GuardOn(
         deps_.service.executor, [this, ref = copy.ref, bytes](const store::AppendResult& receipt) {
           copying_bytes_ -= bytes;

@@ -103,6 +103,7 @@ class PopRetries final {
   int32_t DoubtfulRetriesMax(const PopQueue& queue) const;
   void AppendCopies(std::vector<Copy> copies, const Status& journaled);
   void OnCopyStored(const PopMessageRef& ref, int64_t copy_offset);
+  bool WaitsForQuota(const PopMessageRef& ref, const InFlightMessage& message, QuotaLedger::Cost cost);
   void ScheduleRetry(const PopMessageRef& ref, Duration after);
   void OnCopyFailed(const PopMessageRef& ref, const Status& error);
   bool AckLate(PopMessageRef ref, int64_t handle_ms);

@@ -7,6 +7,7 @@
 #include "broker/pop/apache_revive_log.h"
 #include "broker/pop/pop_admin.h"
 #include "common/base/injected_bug.h"
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "common/env/lifetime.h"
 #include "common/message/names.h"
@@ -442,7 +443,9 @@ bool PopService::ApplyOrReply(net::ServerRequest& request, const LiteChanges& ch
   for (const LiteChange& change : changes) {
     const Status applied = term_->lite.Apply(change, request);
     if (applied.ok()) continue;
-    ReplyError(request, ResponseCode::kLiteSubscriptionQuotaExceeded, std::string(applied.text()));
+    const bool throttled = applied.reason() == Reason::kQuotaExceeded;
+    ReplyError(request, throttled ? ResponseCode::kSystemBusy : ResponseCode::kLiteSubscriptionQuotaExceeded,
+               std::string(applied.text()), applied.reason());
     return false;
   }
   return true;

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::broker {
@@ -17,6 +18,8 @@ using proto::kQuotaLimits;
 using QuotaSeconds = std::chrono::duration<double>;
 
 constexpr Duration kQuotaRateWindow = std::chrono::seconds(5);
+// Rejected copies are tried again every second, which must fit between this debt and that of sends.
+constexpr Duration kConsumerDebtMax = std::chrono::seconds(3);
 constexpr Duration kThrottledGroupMemory = std::chrono::minutes(1);
 // Per account. Further groups are throttled all the same, but `mqadmin why` does not report it.
 constexpr size_t kThrottledGroupsMax = 256;
@@ -122,14 +125,22 @@ QuotaLedger::Admission QuotaLedger::Admit(const Request& request) {
     connections_.emplace(*request.peer_id, account);
   }
   if (admission.ticket.accounts.empty()) return admission;
-  if (const Debt debt = LargestDebt(admission.ticket); debt.repaid_in > proto::kQuotaDelayMax) {
-    return {{},
-            Reject(debt, group),
-            std::min<Duration>(debt.repaid_in - proto::kQuotaDelayMax, proto::kQuotaDelayMax)};
+  const Duration debt_max = request.for_consumer ? kConsumerDebtMax : Duration(proto::kQuotaDelayMax);
+  if (const Debt debt = LargestDebt(admission.ticket); debt.repaid_in > debt_max) {
+    return {{}, Reject(debt, group), std::min<Duration>(debt.repaid_in - debt_max, proto::kQuotaDelayMax)};
   }
   Charge(admission.ticket, request.cost);
   admission.ticket.group = group.substr(0, kThrottledGroupBytesMax);
   return admission;
+}
+
+Status QuotaLedger::AdmitCopies(std::string_view user, Cost cost) {
+  if (user.empty() || !has_quotas()) return {};
+  Request request{.cost = cost, .for_consumer = true};
+  request.names[static_cast<size_t>(proto::QuotaKind::kUser)] = user;
+  const Admission admission = Admit(request);
+  if (admission.rejection.empty()) return {};
+  return Status(StatusCode::kBusy, admission.rejection).WithReason(Reason::kQuotaExceeded);
 }
 
 QuotaLedger::Debt QuotaLedger::LargestDebt(const Ticket& ticket) {

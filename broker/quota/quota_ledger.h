@@ -14,6 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "common/metrics/exposition.h"
+#include "orbitmq/status.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 
 namespace orbitmq::broker {
@@ -38,6 +39,9 @@ class QuotaLedger final {
     std::array<std::string_view, 4> names{};  // Indexed by proto::QuotaKind; empty if it does not apply.
     std::optional<uint64_t> peer_id{};        // Absent if the connection does not count.
     Cost cost{};                              // As far as it is known in advance.
+    // Whether it writes for a consumer. It then tolerates more debt, so that the user's producers, which keep
+    // the debt at their own limit, cannot starve it.
+    bool for_consumer = false;
   };
   struct Account;
   // An admitted request's accounts with a rate limit.
@@ -62,6 +66,10 @@ class QuotaLedger final {
   // Charges `cost` in addition to what Admit has charged, and returns when to send the response, if not now.
   std::optional<MonoTime> Settle(const Ticket& ticket, Cost cost, Duration delay_max);
   void Refund(const Ticket& ticket, Cost cost);
+  // Charges a user's send quota for the retries, dead letters and other records that the broker is about to
+  // store for them. Fails with kBusy and Reason::kQuotaExceeded, charging nothing, if the debt is too large.
+  // Without a cost it only checks.
+  Status AdmitCopies(std::string_view user, Cost cost);
   // Returns the end of `delay`, or nullopt after StopDelaying.
   std::optional<MonoTime> Delay(Duration delay);
   void PeerClosed(uint64_t peer_id);

@@ -77,17 +77,34 @@ QuotaLedger::Cost CostOfRecords(const BytesChain& body) {
   return cost;
 }
 
+bool IsPop(const proto::CommandView& command) {
+  return command.code == proto::RequestCode::kPopMessage ||
+         command.code == proto::RequestCode::kPopLiteMessage;
+}
+
+Duration QuotaDelayMaxOf(const proto::CommandView& command) {
+  if (command.oneway()) return Duration::zero();
+  if (!IsPop(command)) return proto::kQuotaDelayMax;
+  // The invisible time is already running, so leave the consumer nine tenths of it.
+  const int64_t invisible_ms = ParseInt<int64_t>(command.Ext("invisibleTime").value_or("")).value_or(0);
+  return std::clamp(Millis(invisible_ms / 10), Millis(0), proto::kQuotaDelayMax);
+}
+
 // A send is charged on admission, so that pipelined sends cannot overrun the quota.
 net::ReplyMeter MeterOfSend(std::shared_ptr<QuotaLedger> ledger, QuotaLedger::Ticket ticket,
-                            QuotaLedger::Cost cost, Duration delay_max) {
-  return [ledger = std::move(ledger), ticket = std::move(ticket), cost, delay_max](
-             int32_t code, const BytesChain& /*body*/) -> std::optional<MonoTime> {
+                            QuotaLedger::Cost cost, const proto::CommandView& send) {
+  const bool is_reply = send.code == proto::RequestCode::kSendReplyMessage ||
+                        send.code == proto::RequestCode::kSendReplyMessageV2;
+  return [ledger = std::move(ledger), ticket = std::move(ticket), cost, is_reply,
+          delay_max = QuotaDelayMaxOf(send)](int32_t code,
+                                             const BytesChain& /*body*/) -> std::optional<MonoTime> {
     using proto::ResponseCode;
     if (code == ResponseCode::kSuccess || code == ResponseCode::kFlushDiskTimeout ||
         code == ResponseCode::kFlushSlaveTimeout || code == ResponseCode::kSlaveNotAvailable) {
       return ledger->Settle(ticket, {}, delay_max);
     }
-    ledger->Refund(ticket, cost);
+    // An undelivered reply is stored all the same, and so may be a send that was not replicated in time.
+    if (code != ResponseCode::kSystemError && !is_reply) ledger->Refund(ticket, cost);
     return std::nullopt;
   };
 }
@@ -100,19 +117,6 @@ net::ReplyMeter MeterOfConsumption(std::shared_ptr<QuotaLedger> ledger, QuotaLed
     if (code != proto::ResponseCode::kSuccess) return std::nullopt;
     return ledger->Settle(ticket, CostOfRecords(body), delay_max);
   };
-}
-
-bool IsPop(const proto::CommandView& command) {
-  return command.code == proto::RequestCode::kPopMessage ||
-         command.code == proto::RequestCode::kPopLiteMessage;
-}
-
-Duration QuotaDelayMaxOf(const proto::CommandView& command) {
-  if (command.oneway()) return Duration::zero();
-  if (!IsPop(command)) return proto::kQuotaDelayMax;
-  // The invisible time is already running, so leave the consumer nine tenths of it.
-  const int64_t invisible_ms = ParseInt<int64_t>(command.Ext("invisibleTime").value_or("")).value_or(0);
-  return std::clamp(Millis(invisible_ms / 10), Millis(0), proto::kQuotaDelayMax);
 }
 
 void RejectForQuota(QuotaLedger& ledger, QuotaActivity activity, QuotaLedger::Admission admission,
@@ -154,8 +158,7 @@ bool AdmitWithinQuotas(const std::shared_ptr<QuotaLedger>& ledger, const net::Re
   if (*activity == QuotaActivity::kSend) {
     const std::string_view topic_key = kind.subjects.fields[0].key;
     topic = command.Ext(topic_key).value_or("");
-    // This is how a consumer sends a message back after CONSUMER_SEND_MSG_BACK has failed.
-    if (IsRetryTopic(topic)) return true;
+    demand.for_consumer = IsRetryTopic(topic);
     demand.cost = CostOfSend(command, topic_key == "b" ? proto::NameForm::kShort : proto::NameForm::kLong);
   } else if (*activity == QuotaActivity::kConsume) {
     topic = ParentOrSelf(command.Ext("topic").value_or(""));
@@ -174,10 +177,10 @@ bool AdmitWithinQuotas(const std::shared_ptr<QuotaLedger>& ledger, const net::Re
     return false;
   }
   if (admission.ticket.accounts.empty()) return true;
-  const Duration delay_max = QuotaDelayMaxOf(command);
-  net::SetReplyMeter(request, *activity == QuotaActivity::kSend
-                                  ? MeterOfSend(ledger, std::move(admission.ticket), demand.cost, delay_max)
-                                  : MeterOfConsumption(ledger, std::move(admission.ticket), delay_max));
+  net::SetReplyMeter(request,
+                     *activity == QuotaActivity::kSend
+                         ? MeterOfSend(ledger, std::move(admission.ticket), demand.cost, command)
+                         : MeterOfConsumption(ledger, std::move(admission.ticket), QuotaDelayMaxOf(command)));
   return true;
 }
 

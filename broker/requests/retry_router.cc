@@ -46,6 +46,14 @@ Result<MessageView> FindMessageInRecord(const MessageView& record, std::string_v
                 "originMsgId does not identify exactly one message in this inner batch");
 }
 
+// Replies and returns true if the user's send quota is exhausted.
+bool RejectIfOverQuota(QuotaLedger& quotas, net::ServerRequest& request, QuotaLedger::Cost cost) {
+  const Status admitted = quotas.AdmitCopies(request.holder().user, cost);
+  if (!admitted.ok())
+    ReplyError(request, ResponseCode::kSystemBusy, std::string(admitted.text()), admitted.reason());
+  return !admitted.ok();
+}
+
 }  // namespace
 
 RetryRouter::RetryRouter(Dependencies deps)
@@ -66,6 +74,7 @@ void RetryRouter::Handle(net::ServerRequest request) {
                       StrCat("the broker[", options->broker_ip1, "] sending message is forbidden"));
   }
   if (BugInjected(Bug::kDropSendBack)) return ReplyOk(request);
+  if (RejectIfOverQuota(deps_.quotas, request, {})) return;  // Saves reading the message.
   const auto remark = [offset = header->offset](std::string_view why) {
     return StrCat("look message by offset failed, ", offset, ": ", why);
   };
@@ -160,7 +169,8 @@ void RetryRouter::Resend(net::ServerRequest request, const Header& header, const
          {"properties_bytes", static_cast<uint64_t>(message.properties.size())}});
     auto dead_letters = DeadLetterDestination(header.group, request.holder());
     if (!dead_letters.ok()) return ReplyBadRequest(request, dead_letters.status());
-    rejection = BuildRetryMessage(message, header.group, *dead_letters, put);
+    destination = *std::move(dead_letters);
+    rejection = BuildRetryMessage(message, header.group, destination, put);
   }
   if (put.properties.size() > kPropertiesBytesMax) {
     // Fall back to the stored properties, which are known to fit.
@@ -175,6 +185,8 @@ void RetryRouter::Resend(net::ServerRequest request, const Header& header, const
     return ReplyError(request, ResponseCode::kSystemError,
                       StrCat("MESSAGE_ILLEGAL: ", append.status().text()));
   }
+  const int64_t bytes = std::ssize(append->draft.bytes);
+  if (RejectIfOverQuota(deps_.quotas, request, {1, bytes})) return;
   // After an error the client sends the message to its retry topic itself. If both copies were stored, their
   // number would double with each retry while a slave is down.
   append->reject_without_replicas = true;
@@ -182,16 +194,16 @@ void RetryRouter::Resend(net::ServerRequest request, const Header& header, const
     append->durability = store::Durability::kAppended;
     request.SetReplyGate(nullptr);
   }
-  append->done = [this, request = std::move(request), origin_topic, group = header.group,
-                  is_dead_letter =
-                      IsDlqTopic(append->queue.topic)](Result<store::AppendReceipt> receipt) mutable {
+  append->done = [this, request = std::move(request), origin_topic, group = header.group, bytes,
+                  topic = std::move(destination.topic)](Result<store::AppendReceipt> receipt) mutable {
     if (!receipt.ok()) {
       // The message may not have been stored. The consumer keeps it and retries.
       deps_.stats.RecordPutFailure();
       return ReplyError(request, ResponseCode::kSystemError, receipt.status().ToString());
     }
     deps_.stats.RecordSendBack(origin_topic, group);
-    if (is_dead_letter) deps_.stats.RecordDeadLetter(origin_topic, group);
+    deps_.stats.RecordCopy(topic->config.topic_name, bytes);
+    if (IsDlqTopic(topic->config.topic_name)) deps_.stats.RecordDeadLetter(origin_topic, group);
     ReplyOk(request);
   };
   deps_.store.Append(*std::move(append));

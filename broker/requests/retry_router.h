@@ -9,6 +9,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/quota/quota_ledger.h"
 #include "broker/stats/broker_stats.h"
 #include "common/message/message_codec.h"
 #include "remoting/protocol/headers/headers.h"
@@ -20,7 +21,7 @@ namespace orbitmq::broker {
 // Handles CONSUMER_SEND_MSG_BACK (36): a consumer sends back a message that it failed to process. The message
 // goes to the group's retry topic after a delay (level 3 for the first retry and one level higher for each
 // further one, unless the consumer specifies a level). After the last retry, or if the group has no retry
-// queues, it goes to the group's dead-letter queue instead.
+// queues, it goes to the group's dead-letter queue instead. The copy counts against the user's send quota.
 // Threads: Handle on a read executor (it reads the message from the log); the store's completion sends the
 // response.
 // Invariant: every stored message can be sent back, however large its properties are. If the retry properties
@@ -37,6 +38,7 @@ class RetryRouter final {
     const ConsumerOffsets& offsets;
     store::MessageStore& store;
     BrokerStats& stats;
+    QuotaLedger& quotas;
     PutContext put;
   };
   explicit RetryRouter(Dependencies deps);

@@ -16,6 +16,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/quota/quota_ledger.h"
 #include "broker/service/master_term.h"
 #include "broker/service/read_pool.h"
 #include "broker/service/retention_hold.h"
@@ -61,6 +62,7 @@ class MasterService {
     const ClientTable& clients;
     BrokerStats& stats;
     LimitRegistry& limits;
+    QuotaLedger& quotas;
     ReadPool& read_pool;
   };
   // The dependencies of one service.

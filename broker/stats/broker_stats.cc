@@ -2,6 +2,7 @@
 #include "broker/stats/broker_stats.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "common/base/strings.h"
@@ -262,6 +263,23 @@ std::map<std::string, int64_t> BrokerStats::TotalsByKey(std::string_view name) c
       sums[full.substr(prefix.size())] = item->sum.load(std::memory_order_relaxed);
   }
   return sums;
+}
+
+std::vector<std::pair<std::string, int64_t>> BrokerStats::MostWrittenTopics(size_t count) const {
+  std::map<std::string, int64_t> bytes_by_topic;
+  const MonoTime now = clock_.Monotonic();
+  {
+    MutexLock lock(mutex_);
+    for (const auto& [full, item] : items_) {
+      if (!full.starts_with("TOPIC_PUT_SIZE/") && !full.starts_with("TOPIC_COPY_SIZE/")) continue;
+      if (const int64_t bytes = StatsOverWindow(*item, item->hourly_snapshots, now, kDay).sum; bytes > 0)
+        bytes_by_topic[full.substr(full.find('/') + 1)] += bytes;
+    }
+  }
+  std::vector<std::pair<std::string, int64_t>> topics(bytes_by_topic.begin(), bytes_by_topic.end());
+  std::ranges::stable_sort(topics, std::greater<>(), &std::pair<std::string, int64_t>::second);
+  topics.resize(std::min(count, topics.size()));
+  return topics;
 }
 
 std::shared_ptr<StatsItem> BrokerStats::Find(std::string_view name, std::string_view key) const {

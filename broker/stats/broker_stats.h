@@ -10,6 +10,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/metadata/topic_table.h"
@@ -102,6 +103,8 @@ class BrokerStats final {
   void RecordGet(std::string_view topic, std::string_view group, const Delivered& delivered);
   void RecordGetMiss() { get_miss_.Add(); }
   void RecordSendBack(std::string_view topic, std::string_view group);
+  // Records a retry or dead letter that the broker writes to `topic` for a consumer.
+  void RecordCopy(std::string_view topic, int64_t bytes) { Count("TOPIC_COPY_SIZE", topic, bytes); }
   // Records that a message of `topic` was moved to the dead-letter queue of `group`.
   void RecordDeadLetter(std::string_view topic, std::string_view group);
 
@@ -132,6 +135,8 @@ class BrokerStats final {
 
   // The totals of a named statistic since startup, sorted by key.
   std::map<std::string, int64_t> TotalsByKey(std::string_view name) const;
+  // Up to `count` topics with the bytes of their sends and copies in about the last day, the largest first.
+  std::vector<std::pair<std::string, int64_t>> MostWrittenTopics(size_t count) const;
   // By topic, sorted.
   std::map<std::string, std::shared_ptr<const TopicIngress>> IngressByTopic() const;
   // By topic@group, sorted. Pop retries count under the topic that the consumer named.

@@ -559,6 +559,11 @@ void Timers::StoreRecall(RecallRequest pending, bool indexed) {
     stored(-1);
     return net::ReplyError(request, ResponseCode::kIllegalOperation, "recall handle is invalid");
   }
+  const QuotaLedger::Cost cost{1, std::ssize(append->draft.bytes)};
+  if (const Status s = move ? Status() : deps_.quotas.AdmitCopies(request.holder().user, cost); !s.ok()) {
+    stored(-1);
+    return net::ReplyError(request, ResponseCode::kSystemBusy, std::string(s.text()), s.reason());
+  }
   append->done = [request = std::move(request), stored = std::move(stored), key = target.unique_key, effect,
                   move, moved, options](const store::AppendResult& receipt) mutable {
     const auto* unconfirmed = receipt.unconfirmed();

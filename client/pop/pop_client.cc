@@ -2,9 +2,12 @@
 #include "client/pop/pop_client.h"
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <string_view>
 #include <utility>
+
+#include "common/base/reason.h"
 
 namespace orbitmq::client {
 namespace {
@@ -233,6 +236,21 @@ void PopClient::DeadLetter(const ReceivedMessage& message) {
   };
   Send("dead letter", std::move(call), [this, message](Result<Done> result) {
     if (result.ok()) AckSoon(message);
+    if (result.status().reason() == Reason::kQuotaExceeded) DeadLetterLater(message);
+  });
+}
+
+// Keeps the message invisible meanwhile. An expiry would count as an attempt, and its copy would take the
+// quota that the dead letter is waiting for.
+void PopClient::DeadLetterLater(const ReceivedMessage& message) {
+  static constexpr Millis kDelay = std::chrono::seconds(5);
+  constexpr Millis kInvisibleTime = std::chrono::seconds(30);
+  Suspend(message, kInvisibleTime, [this](Result<ReceivedMessage> held) {
+    if (!held.ok()) return;
+    auto repeat = [weak = Weak(), renewed = *std::move(held)] {
+      if (const auto self = weak.lock(); self && self->member_.running()) self->DeadLetter(renewed);
+    };
+    member_.instance().loop().PostAt(member_.instance().Now() + kDelay, std::move(repeat)).Detach();
   });
 }
 
@@ -242,7 +260,7 @@ void PopClient::Send(const char* operation, MasterCall call, Completion<Done> do
                       done = std::move(done)](Result<Done> result) mutable {
     const auto self = weak.lock();
     if (!self) return;
-    if (!result.ok() && operation != nullptr) {
+    if (!result.ok() && operation != nullptr && result.status().reason() != Reason::kQuotaExceeded) {
       self->member_.log().Warn(
           "request for popped messages failed; they may be redelivered after their invisible time",
           {{"request", operation}, {"broker", broker}, {"reason", result.status().ToString()}});

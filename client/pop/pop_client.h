@@ -56,7 +56,8 @@ class PopClient final {
   void ReleaseAll(std::span<const ReceivedMessage> messages);
   // Like Release, but after `time`.
   void Suspend(const ReceivedMessage& message, Millis time, Completion<ReceivedMessage> done);
-  // Asks the broker to copy the message to the group's dead-letter queue, then acknowledges it.
+  // Asks the broker to copy the message to the group's dead-letter queue, then acknowledges it. Repeats
+  // the request while the user's quota rejects it.
   void DeadLetter(const ReceivedMessage& message);
 
   // Sends a request for which Drain waits. The caller reports a failure.
@@ -85,6 +86,7 @@ class PopClient final {
   PopResult OnPopped(const net::PopReply& reply, const PopRequest& request, const MessageFilter* filter);
   void AddToBatch(const ReceivedMessage& message, const AckWaitPtr& wait);
   void AckSingle(const ReceivedMessage& message, const AckWaitPtr& wait);
+  void DeadLetterLater(const ReceivedMessage& message);
   void ScheduleFlush(Duration delay);
   void SendChangeInvisibleTime(const ReceivedMessage& message, proto::ChangeInvisibleTimeRequestHeader header,
                                Completion<ReceivedMessage> done);

@@ -27,6 +27,9 @@ inline Status SendCancelledError() {
 // Whether a healthy broker rejected the send because of a quota.
 inline bool IsThrottled(const Status& error) { return error.reason() == Reason::kQuotaExceeded; }
 
+// How long a consumer waits before it repeats a throttled send-back.
+inline constexpr Millis kThrottledSendBackDelay = std::chrono::seconds(1);
+
 // Whether a retry can succeed. As in the Java client, an attempt that got no response can be retried.
 inline bool CanRetry(const Status& error) {
   if (error.code() == StatusCode::kCancelled || error.code() == StatusCode::kInvalidArgument) return false;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/message/received_rep.h"
+#include "client/producer/send_errors.h"
 #include "common/base/injected_bug.h"
 #include "common/message/sys_flag.h"
 
@@ -85,6 +86,8 @@ void OrderedDelivery::Advance(QueueState& state) {
   } else if (may_deliver && state.term == 0) {
     StartQueue(state, lease);
   } else if (may_deliver && !state.paused && queue->start_offset_resolved() && queue->window().count() > 0) {
+    if (state.throttled_dead_letters > 0)
+      return DeadLetter(state, std::exchange(state.throttled_dead_letters, 0));
     BeginRun(state);
   }
 }
@@ -107,6 +110,7 @@ void OrderedDelivery::OnLeaseLapsed(QueueState& state) {
 void OrderedDelivery::StartQueue(QueueState& state, const QueueLeases::Lease& lease) {
   const QueuePtr queue = state.queue;
   state.term = lease.term;
+  state.throttled_dead_letters = 0;
   if (state.tenure != lease.tenure) state.last_finished.reset();
   state.tenure = lease.tenure;
   const auto master = instance_.routes().Master(queue->queue().broker_name);
@@ -272,6 +276,10 @@ void OrderedDelivery::DeadLetter(QueueState& state, size_t count) {
     if (outcome.ok()) {
       queue->Finish(offset);
       return DeadLetter(state, count - 1);
+    }
+    if (IsThrottled(outcome)) {
+      state.throttled_dead_letters = count;
+      return Pause(state, kThrottledSendBackDelay);
     }
     member_.log().Warn(
         "cannot move a message to the dead-letter queue; redelivering it to the listener",

@@ -78,6 +78,8 @@ class OrderedDelivery final {
     ConsumeBatchPtr run{};
     size_t recorded_calls = 0;    // Number of calls in `run` that have been accounted for.
     int64_t unbatched_below = 0;  // Messages below this offset are delivered one per call.
+    // How many of the oldest messages still have to be dead-lettered after a quota rejection.
+    size_t throttled_dead_letters = 0;
     bool slow_logged = false;
     std::shared_ptr<std::atomic<MonoTime>> deadline = std::make_shared<std::atomic<MonoTime>>();
   };

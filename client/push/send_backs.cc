@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/message/received_rep.h"
+#include "client/producer/send_errors.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
@@ -38,25 +39,30 @@ void SendBacks::SendBack(const QueuePtr& queue, const ReceivedMessage& message, 
   entry->sending_back = true;
   ++in_flight_;
   const auto master = deps_.member.instance().routes().Master(queue->queue().broker_name);
-  if (!master) return PublishToRetryTopic(queue, message);
+  if (!master) return PublishToRetryTopic(queue, message, delay_level);
   auto header = SendBackHeader(deps_.member.options().group, message);
   header.delay_level = delay_level;
   header.max_reconsume_times = deps_.reconsume_times_max;
   deps_.member.instance().broker().SendBack(
-      *master, header, kSendBackTimeout, [weak = Weak(), queue, message](Result<Done> result) {
+      *master, header, kSendBackTimeout, [weak = Weak(), queue, message, delay_level](Result<Done> result) {
         const auto self = weak.lock();
         if (!self) return;
         if (result.ok() || BugInjected(Bug::kIgnoreFailedSendBack)) {
           queue->Finish(message.queue_offset());
           return self->FinishSendBack();
         }
+        if (IsThrottled(result.status())) {
+          self->RepeatLater(queue, message.queue_offset(), delay_level);
+          return self->FinishSendBack();
+        }
         self->log().Warn("send-back failed; publishing the message to the retry topic",
                          {{"queue", QueueToString(queue->queue())}, {"reason", result.status().ToString()}});
-        self->PublishToRetryTopic(queue, message);
+        self->PublishToRetryTopic(queue, message, delay_level);
       });
 }
 
-void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage& message) {
+void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage& message,
+                                    int32_t delay_level) {
   if (queue->dropped() || !retry_sender_ || deps_.member.phase() == MemberPhase::kClosed)
     return FinishSendBack();
   const ReceivedRep& rep = ReceivedRep::Of(message);
@@ -80,11 +86,13 @@ void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage
   RemoveProperty(retry.properties, property::kMaxReconsumeTimes);
   const int64_t offset = message.queue_offset();
   retry_sender_->Send(std::move(retry), {}, kRetryPublishTimeout,
-                      [weak = Weak(), queue, offset](Result<SendResult> result) {
+                      [weak = Weak(), queue, offset, delay_level](Result<SendResult> result) {
                         const auto self = weak.lock();
                         if (!self) return;
                         if (result.ok()) {
                           queue->Finish(offset);
+                        } else if (IsThrottled(result.status())) {
+                          self->RepeatLater(queue, offset, delay_level);
                         } else {
                           self->log().Warn("cannot publish a message to the retry topic; retrying it locally",
                                            {{"queue", QueueToString(queue->queue())},
@@ -96,17 +104,30 @@ void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage
                       });
 }
 
+void SendBacks::RepeatLater(const QueuePtr& queue, int64_t offset, int32_t delay_level) {
+  ResumeAfter(kThrottledSendBackDelay, queue, offset, [this, queue, delay_level](ProcessQueue::Entry& entry) {
+    SendBack(queue, entry.message, delay_level);
+  });
+}
+
 void SendBacks::RetryLocally(const QueuePtr& queue, int64_t offset) {
+  ResumeAfter(kLocalRetryDelay, queue, offset, [this, queue](ProcessQueue::Entry& entry) {
+    entry.message = WithReconsumeTimes(entry.message, entry.message.reconsume_times() + 1);
+    deps_.redeliver(queue, entry.message);
+  });
+}
+
+void SendBacks::ResumeAfter(Duration delay, const QueuePtr& queue, int64_t offset,
+                            std::function<void(ProcessQueue::Entry&)> then) {
   if (!deps_.member.running()) return;
   Timer timer = deps_.member.instance().loop().PostAt(
-      deps_.member.instance().Now() + kLocalRetryDelay, [weak = Weak(), queue, offset] {
+      deps_.member.instance().Now() + delay, [weak = Weak(), queue, offset, then = std::move(then)] {
         const auto self = weak.lock();
         if (!self || !self->deps_.member.running() || queue->dropped()) return;
         ProcessQueue::Entry* entry = queue->window().Find(offset);
         if (entry == nullptr) return;
         entry->sending_back = false;
-        entry->message = WithReconsumeTimes(entry->message, entry->message.reconsume_times() + 1);
-        self->deps_.redeliver(queue, entry->message);
+        then(*entry);
       });
   timer.Detach();
 }

@@ -12,7 +12,8 @@
 namespace orbitmq::client {
 
 // Sends back messages that the listener did not consume, for later redelivery. Tries the message's broker
-// first, then the group's retry topic on any broker, and finally retries locally.
+// first, then the group's retry topic on any broker, and finally retries locally. A send-back that exceeds
+// the user's quota is repeated instead, which costs no delivery attempt.
 //
 // Threads: the loop.
 class SendBacks final {
@@ -39,8 +40,12 @@ class SendBacks final {
   bool idle() const { return in_flight_ == 0; }
 
  private:
-  void PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage& message);
+  void PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage& message, int32_t delay_level);
+  void RepeatLater(const QueuePtr& queue, int64_t offset, int32_t delay_level);
   void RetryLocally(const QueuePtr& queue, int64_t offset);
+  // After `delay`, ends the send-back and calls `then`, unless the consumer no longer has the message.
+  void ResumeAfter(Duration delay, const QueuePtr& queue, int64_t offset,
+                   std::function<void(ProcessQueue::Entry&)> then);
   void FinishSendBack();
   std::weak_ptr<SendBacks> Weak() { return deps_.member.SharedPtrTo(this); }
   ClientLog& log() { return deps_.member.log(); }

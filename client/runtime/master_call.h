@@ -20,7 +20,7 @@ struct MasterCall {
 };
 
 // Sends the request, and retries until the timeout as long as it definitely had no effect (no master, no
-// connection, or a broker that is starting, stopping or overloaded).
+// connection, or a broker that is starting, stopping or overloaded). A quota rejection is not retried.
 // Threads: call on the loop, where `done` also runs.
 void CallMaster(const std::shared_ptr<ClientInstance>& instance, MasterCall call, Completion<Done> done);
 

@@ -54,6 +54,7 @@ orbitmq_test(NAME served_client_test
     producer/exactly_once_test.cc
     producer/request_test.cc
     push/ordered_test.cc
+    push/send_back_quota_test.cc
     runtime/light_queue_test.cc
     runtime/observability_test.cc
   DEPS sim_nodes client broker namesrv sim)

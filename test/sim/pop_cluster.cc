@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "test/sim/pop_cluster.h"
 
+#include <utility>
+
 #include "common/base/strings.h"
 #include "remoting/protocol/headers/admin.h"
 #include "remoting/stubs/stub_call.h"
@@ -47,10 +49,10 @@ SimpleConsumerNode& PopCluster::AddSimpleConsumer(SimpleConsumerOptions options)
 }
 
 ConsumerNode& PopCluster::AddPushConsumer(PushConsumerOptions options, MessageListener listener) {
-  auto hooks = std::move(options.client.consume_hooks);
-  options.client = SmallClientOptions(namesrv_addr_);
-  options.client.consume_hooks = std::move(hooks);
-  options.allow_pop = true;
+  ClientOptions own = std::exchange(options.client, SmallClientOptions(namesrv_addr_));
+  options.client.consume_hooks = std::move(own.consume_hooks);
+  options.client.credentials = std::move(own.credentials);
+  options.allow_pop = !options.ordered;
   options.rebalance_interval = Millis(1000);
   return Add<ConsumerNode>(NextSpec(options.group), options, std::move(listener));
 }

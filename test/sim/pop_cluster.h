@@ -44,7 +44,7 @@ class PopCluster final {
 
   BrokerNode& AddBroker(const std::string& name, broker::BrokerRole role, bool retry_topic_v2 = false);
   SimpleConsumerNode& AddSimpleConsumer(SimpleConsumerOptions options);
-  // Enables allow_pop and rebalances every second.
+  // Enables allow_pop unless the consumer is ordered, and rebalances every second.
   ConsumerNode& AddPushConsumer(PushConsumerOptions options, MessageListener listener);
 
   // These methods retry until the broker reports success, and record a finding if it never does.

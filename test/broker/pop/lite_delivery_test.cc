@@ -38,6 +38,10 @@ class LiteDeliveryTest : public PopServiceTest {
     ASSERT_EQ(SetGroup("G", std::move(attributes)), 0);
     notices_ = caller_->RecordRequests(RequestCode::kNotifyUnsubscribeLite, std::nullopt);
   }
+  std::unique_ptr<Caller> NewSigningCaller(const std::string& user, const char* ip) {
+    return NewCaller(user, ip,
+                     {.sign = [user](Command& request) { request = access::As(user, std::move(request)); }});
+  }
   void StartExclusive() { StartLite({{"+lite.sub.model", "Exclusive"}}); }
   void CrashAndResume() {
     Crash();
@@ -531,13 +535,34 @@ TEST_F(LiteDeliveryTest, DeleteQueue_ManyOffsets_RewritesNoTable_AndItsSuccessor
   EXPECT_EQ(CommittedOffset("%LMQ%n0"), 0);
 }
 
-TEST_F(LiteDeliveryTest, RightsAndQuotas_AreThoseOfTheParent) {
-  const auto signing = [this](const std::string& user, const char* ip) {
-    return NewCaller(user, ip,
-                     {.sign = [user](Command& request) { request = access::As(user, std::move(request)); }});
-  };
+TEST_F(LiteDeliveryTest, Subscriptions_BelongToTheirUser_AndUseItsSendQuota) {
   options_.access = access::Enforced();
-  caller_ = signing("admin", "10.0.5.1");
+  caller_ = NewSigningCaller("admin", "10.0.5.1");
+  StartLite();
+  ASSERT_EQ(CallLeader(access::PutUser("bob")).code, 0);
+  ASSERT_EQ(CallLeader(access::PutAcl("bob", {access::Allow("*", "Sub")})).code, 0);
+  const proto::UpdateQuotaRequestHeader quota{.kind = "user", .name = "bob", .send_bytes = 10};
+  ASSERT_EQ(caller_->Call(RequestCode::kUpdateQuota, quota).code, 0);
+  Sync("c", {"x"});
+  SendLite("x", "a");
+  const auto bob = NewSigningCaller("bob", "10.0.5.2");
+  EXPECT_EQ(bob->Call(LitePop("c")).code, ResponseCode::kPollingTimeout);
+  const auto change = [&](std::string_view action, Names names) {
+    return bob
+        ->Call(ChangeRequest({.action = std::string(action), .client_id = "c", .lite_topic_set = names}))
+        .code;
+  };
+  EXPECT_EQ(change(kCompleteAdd, Numbered(100)), 0);
+  EXPECT_EQ(change(kCompleteAdd, Numbered(100)), 0) << "nothing is new";
+  EXPECT_EQ(change(kPartialAdd, {"more"}), ResponseCode::kSystemBusy);
+  EXPECT_EQ(change(kCompleteRemove, {}), 0);
+  CrashAndResume();
+  EXPECT_EQ(DeliveriesOf(NewSigningCaller("admin", "10.0.5.3")->Call(LitePop("c"))).size(), 1u);
+}
+
+TEST_F(LiteDeliveryTest, RightsAndQuotas_AreThoseOfTheParent) {
+  options_.access = access::Enforced();
+  caller_ = NewSigningCaller("admin", "10.0.5.1");
   StartLite();
   const std::map<std::string, std::string> topics = {{"alice", "Topic:T"}, {"mallory", "Topic:%LMQ%*"}};
   for (const auto& [user, topic] : topics) {
@@ -546,8 +571,8 @@ TEST_F(LiteDeliveryTest, RightsAndQuotas_AreThoseOfTheParent) {
         CallLeader(access::PutAcl(user, {access::Allow(topic, "All"), access::Allow("Group:G", "Sub")})).code,
         0);
   }
-  const auto alice = signing("alice", "10.0.5.2");
-  const auto mallory = signing("mallory", "10.0.5.3");
+  const auto alice = NewSigningCaller("alice", "10.0.5.2");
+  const auto mallory = NewSigningCaller("mallory", "10.0.5.3");
   const Command pull = PullRequest({.topic = "%LMQ%$T$x"});
   for (const Command& request :
        {SendRequest({.properties = To("x")}), ChangeRequest({.client_id = "c", .lite_topic_set = {"x"}}),
@@ -559,7 +584,7 @@ TEST_F(LiteDeliveryTest, RightsAndQuotas_AreThoseOfTheParent) {
   const proto::UpdateQuotaRequestHeader quota{.kind = "topic", .name = "T", .consume_messages = 1};
   ASSERT_EQ(caller_->Call(RequestCode::kUpdateQuota, quota).code, 0);
   SendLite("y", "abcdefgh");
-  Sync("c", {"y"});
+  ASSERT_EQ(alice->Call(ChangeRequest({.client_id = "c", .lite_topic_set = {"y"}})).code, 0);
   EXPECT_EQ(alice->Call(LitePop("c")).code, 0);
   EXPECT_EQ(alice->Call(LitePop("c")).code, ResponseCode::kFlowControl);
   EXPECT_EQ(alice->Call(pull).code, ResponseCode::kFlowControl);

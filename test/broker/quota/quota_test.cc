@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "common/message/recall_handle.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/access/access_fixture.h"
@@ -154,6 +155,86 @@ TEST_F(QuotaTest, Pop_IsDelayedByATenthOfItsInvisibleTimeAtMost) {
   EXPECT_GE(took, milliseconds(200));
   EXPECT_LT(took, milliseconds(200) + kUndelayed);
   TimeOf(*caller_, Pop(2000), kPullThrottled);
+}
+
+// A user who may only consume, under a send quota that one copy of the message at offset 1 uses up for 10 s.
+class ConsumerQuotaTest : public QuotaTest {
+ protected:
+  void SetUp() override {
+    QuotaTest::SetUp();
+    ASSERT_EQ(Send({.body = std::string(10'000, 'x')}).code, 0);
+    log_offset_ = Decode(Pull({.offset = 1})).at(0).log_offset;
+    guest_ = NewUser("guest", {Allow("Topic:T", "Sub"), Allow("Group:G", "Sub")});
+    Admin(SetQuota({.kind = "user", .name = "guest", .send_bytes = 1000}));
+  }
+  proto::Command SendBackRequest(int32_t delay_level) const {
+    return proto::MakeRequest(RequestCode::kConsumerSendMsgBack,
+                              proto::ConsumerSendMsgBackRequestHeader{
+                                  .offset = log_offset_, .group = "G", .delay_level = delay_level});
+  }
+
+  int64_t log_offset_ = 0;
+  std::unique_ptr<Caller> guest_;
+};
+
+TEST_F(ConsumerQuotaTest, SendBacks_AndSendsToTheRetryTopic_UseTheSendQuota) {
+  const proto::Command to_retry_topic = SendRequest({.topic = "%RETRY%G", .body = std::string(10'000, 'x')});
+  for (const proto::Command& request : {SendBackRequest(-1), SendBackRequest(1), to_retry_topic}) {
+    EXPECT_EQ(guest_->Call(request).code, 0);
+    const proto::Command reply = guest_->Call(request);
+    EXPECT_EQ(reply.code, kSendThrottled);
+    EXPECT_EQ(proto::ReasonOf(reply), Reason::kQuotaExceeded);
+    EXPECT_LT(TimeOf(*guest_, CommitRequest(1)), kUndelayed);
+    EXPECT_LT(TimeOf(*caller_, request), kUndelayed) << "another user";
+    Run(seconds(11));
+  }
+}
+
+TEST_F(ConsumerQuotaTest, PopRetries_WaitForTheSendQuota_WithoutUsingAnAttempt) {
+  ASSERT_EQ(guest_->Call(SendBackRequest(-1)).code, 0);
+  ASSERT_EQ(Decode(guest_->Call(Pop(100))).size(), 2u);
+  Run(seconds(5));
+  EXPECT_EQ(guest_->Call(Pop(100)).code, proto::ResponseCode::kPollingTimeout);
+  Run(seconds(8));
+  const auto retries = PullAll("%RETRY%G_T");
+  ASSERT_EQ(retries.size(), 2u);
+  for (const DecodedMessage& retry : retries) EXPECT_EQ(retry.reconsume_times, 1);
+  EXPECT_EQ(guest_->Call(SendBackRequest(-1)).code, kSendThrottled) << "the retries were charged";
+}
+
+TEST_F(ConsumerQuotaTest, Copies_AreAdmitted_WhileTheUsersProducersAreRejected) {
+  Admin(SetQuota({.kind = "user", .name = "admin", .send_bytes = 1000}));
+  while (Send({.body = std::string(1000, 'x')}).code == 0) {
+  }
+  EXPECT_EQ(caller_->Call(SendBackRequest(-1)).code, 0);
+}
+
+TEST_F(ConsumerQuotaTest, RecallsAndReplies_AreCharged_EvenIfTheyFail) {
+  Admin(SetQuota({.kind = "user", .name = "admin", .send_bytes = 1000}));
+  const std::string large(10'000, 'x');
+  const int64_t due_ms = broker_env_->clock().WallMillis() + 3'600'000;
+  const proto::RecallMessageRequestHeader recall{
+      .topic = "T", .recall_handle = EncodeRecallHandle({"T", Master().broker_name, due_ms, large})};
+  for (const proto::Command& request : {proto::MakeRequest(RequestCode::kRecallMessage, recall),
+                                        SendRequest({.topic = "DefaultCluster_REPLY_TOPIC",
+                                        .body = large,
+                                        .code = RequestCode::kSendReplyMessageV2})}) {
+    EXPECT_NE(caller_->Call(request).code, kSendThrottled);
+    EXPECT_EQ(caller_->Call(request).code, kSendThrottled);
+    Run(seconds(40));
+  }
+}
+
+TEST_F(ConsumerQuotaTest, FullDisk_ReportsTheMostWrittenTopics_IncludingCopies) {
+  for (int i = 0; i < 2; ++i) Admin(SendBackRequest(-1));
+  const auto status = [this] {
+    return BodyOf<proto::KVTable>(caller_->CallWithoutHeader(RequestCode::kGetBrokerRuntimeInfo)).table;
+  };
+  EXPECT_FALSE(status().contains("mostWrittenTopics"));
+  broker_host_.disk.SetSpaceLimit(broker_host_.disk.UsedBytes() * 100 / 87);
+  Run(seconds(15));
+  const std::string topics = status()["mostWrittenTopics"];
+  EXPECT_TRUE(topics.starts_with("%DLQ%G (20.") && topics.find(", T (10.") != std::string::npos) << topics;
 }
 
 TEST_F(QuotaTest, ConnectionQuota_RejectsFurtherClients_ButNotAdministration) {
