@@ -105,7 +105,8 @@ ClientTable::MemberSubscriptions ClientTable::ParseSubscriptions(const proto::Co
     return subscription.entry->data.topic;
   };
   std::ranges::stable_sort(announced, {}, topic);
-  announced.erase(std::ranges::unique(announced, {}, topic).begin(), announced.end());
+  const auto same = [topic](const auto& one, const auto& other) { return topic(one) == topic(other); };
+  announced.erase(std::unique(announced.begin(), announced.end(), same), announced.end());
   return announced;
 }
 
