@@ -85,7 +85,8 @@ Result<std::shared_ptr<Requesters::Requester>> Requesters::Find(const Address& a
     return found->second.requester;
   }
   // Apache's responders send a reply to any broker, which may not have seen the request.
-  const auto has_id = [&](auto at) { return at != producers_.end() && at->first.first == address.client_id; };
+  const auto end = producers_.end();
+  const auto has_id = [&](auto at) { return at != end && at->first.first == address.client_id; };
   const auto first = producers_.lower_bound(Name(address.client_id, ""));
   if (!has_id(first)) return not_found("");
   if (has_id(std::next(first)))
