@@ -55,10 +55,9 @@ class Stage:
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("console", "shells", "s3", "install", "bare", "interop", "dropin", "bench-smoke", "asan",
-                 "fuzz", "races"),
-    "nightly": ("golden", "mixed-groups", "sample-faults", "s3-servers", "platforms", "clang", "asan-unit",
-                "asan-sim", "injected", "tsan"),
+    "extended": ("console", "shells", "s3", "install", "interop", "dropin", "asan", "fuzz", "races"),
+    "nightly": ("bare", "bench-smoke", "golden", "mixed-groups", "sample-faults", "s3-servers", "platforms",
+                "clang", "asan-unit", "asan-sim", "injected", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "tiered", "upgrade", "election", "services", "pop", "soak", "long-fuzz",
                 "clang-tests", "bare-core", "reproducible", "systemd", "kubernetes"),
