@@ -148,7 +148,7 @@ void DeadLetterAdmin::Resend(net::ServerRequest request) {
     if (!prepared.ok()) batch.reply.results[i] = ResultWith(proto::resend_outcome::kFailed, prepared.text());
   }
   const QuotaLedger::Cost cost{std::ssize(batch.copies), static_cast<int64_t>(batch.bytes)};
-  if (cost.messages > 0 && !deps_.quotas.AdmitCopies(batch.request.holder().user, cost).ok())
+  if (cost.messages > 0 && !deps_.quotas.AdmitBrokerWrite(batch.request.holder().user, cost).ok())
     return reply_waiting("the user's send quota (see mqadmin quotas)");
   AppendCopies(std::move(batch));
 }

@@ -58,7 +58,7 @@ Status LiteDelivery::Subscribe(LiteClient& client, const LiteChange& change, Hol
     if (client.StateOf(queue) != LiteState::kSubscribed) bytes += 2 * std::ssize(ParseLiteQueue(queue)->name);
   }
   if (bytes > 0) {
-    if (Status s = deps_.service.quotas.AdmitCopies(sender.user, {.bytes = bytes}); !s.ok()) return s;
+    if (Status s = deps_.service.quotas.AdmitBrokerWrite(sender.user, {.bytes = bytes}); !s.ok()) return s;
   }
   for (const auto& [queue, start] : change.queues) {
     if (change.action == LiteChange::Action::kReplace) {

@@ -328,7 +328,7 @@ std::optional<PopRetries::Copy> PopRetries::BeginCopy(const PopMessageRef& ref, 
 bool PopRetries::WaitsForQuota(const PopMessageRef& ref, const InFlightMessage& message,
                                QuotaLedger::Cost cost) {
   if (in_expiring_segment_.contains(ref) ||
-      deps_.service.quotas.AdmitCopies(message.holder().user, cost).ok())
+      deps_.service.quotas.AdmitBrokerWrite(message.holder().user, cost).ok())
     return false;
   ScheduleRetry(ref, kCopyRetryDelay);
   return true;

@@ -134,7 +134,7 @@ QuotaLedger::Admission QuotaLedger::Admit(const Request& request) {
   return admission;
 }
 
-Status QuotaLedger::AdmitCopies(std::string_view user, Cost cost) {
+Status QuotaLedger::AdmitBrokerWrite(std::string_view user, Cost cost) {
   if (user.empty() || !has_quotas()) return {};
   Request request{.cost = cost, .for_consumer = true};
   request.names[static_cast<size_t>(proto::QuotaKind::kUser)] = user;

@@ -69,7 +69,7 @@ class QuotaLedger final {
   // Charges a user's send quota for the retries, dead letters and other records that the broker is about to
   // store for them. Fails with kBusy and Reason::kQuotaExceeded, charging nothing, if the debt is too large.
   // Without a cost it only checks.
-  Status AdmitCopies(std::string_view user, Cost cost);
+  Status AdmitBrokerWrite(std::string_view user, Cost cost);
   // Returns the end of `delay`, or nullopt after StopDelaying.
   std::optional<MonoTime> Delay(Duration delay);
   void PeerClosed(uint64_t peer_id);

@@ -48,7 +48,7 @@ Result<MessageView> FindMessageInRecord(const MessageView& record, std::string_v
 
 // Replies and returns true if the user's send quota is exhausted.
 bool RejectIfOverQuota(QuotaLedger& quotas, net::ServerRequest& request, QuotaLedger::Cost cost) {
-  const Status admitted = quotas.AdmitCopies(request.holder().user, cost);
+  const Status admitted = quotas.AdmitBrokerWrite(request.holder().user, cost);
   if (!admitted.ok())
     ReplyError(request, ResponseCode::kSystemBusy, std::string(admitted.text()), admitted.reason());
   return !admitted.ok();

@@ -560,7 +560,8 @@ void Timers::StoreRecall(RecallRequest pending, bool indexed) {
     return net::ReplyError(request, ResponseCode::kIllegalOperation, "recall handle is invalid");
   }
   const QuotaLedger::Cost cost{1, std::ssize(append->draft.bytes)};
-  if (const Status s = move ? Status() : deps_.quotas.AdmitCopies(request.holder().user, cost); !s.ok()) {
+  if (const Status s = move ? Status() : deps_.quotas.AdmitBrokerWrite(request.holder().user, cost);
+      !s.ok()) {
     stored(-1);
     return net::ReplyError(request, ResponseCode::kSystemBusy, std::string(s.text()), s.reason());
   }

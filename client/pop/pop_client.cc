@@ -7,8 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "common/base/reason.h"
-
 namespace orbitmq::client {
 namespace {
 
@@ -236,7 +234,7 @@ void PopClient::DeadLetter(const ReceivedMessage& message) {
   };
   Send("dead letter", std::move(call), [this, message](Result<Done> result) {
     if (result.ok()) AckSoon(message);
-    if (result.status().reason() == Reason::kQuotaExceeded) DeadLetterLater(message);
+    if (IsThrottled(result.status())) DeadLetterLater(message);
   });
 }
 
@@ -260,7 +258,7 @@ void PopClient::Send(const char* operation, MasterCall call, Completion<Done> do
                       done = std::move(done)](Result<Done> result) mutable {
     const auto self = weak.lock();
     if (!self) return;
-    if (!result.ok() && operation != nullptr && result.status().reason() != Reason::kQuotaExceeded) {
+    if (!result.ok() && operation != nullptr && !IsThrottled(result.status())) {
       self->member_.log().Warn(
           "request for popped messages failed; they may be redelivered after their invisible time",
           {{"request", operation}, {"broker", broker}, {"reason", result.status().ToString()}});

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "client/runtime/client_credentials.h"
+#include "client/runtime/master_call.h"
 #include "common/base/clock.h"
 #include "common/base/reason.h"
 #include "orbitmq/status.h"
@@ -23,9 +24,6 @@ inline constexpr Duration kThrottledAttemptTimeMin = proto::kQuotaDelayMax + std
 inline Status SendCancelledError() {
   return {StatusCode::kCancelled, "the producer was shut down before the send completed"};
 }
-
-// Whether a healthy broker rejected the send because of a quota.
-inline bool IsThrottled(const Status& error) { return error.reason() == Reason::kQuotaExceeded; }
 
 // How long a consumer waits before it repeats a throttled send-back.
 inline constexpr Millis kThrottledSendBackDelay = std::chrono::seconds(1);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/runtime/pending_dns.h"
-#include "common/base/reason.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
@@ -54,7 +53,7 @@ void AttemptCall(const PendingPtr& pending) {
   call.send(*master, pending->deadline - instance->Now(), [pending](Result<Done> reply) {
     const auto locked = pending->instance.lock();
     if (reply.ok() || !locked || locked->closed() || !HadNoEffect(reply.status()) ||
-        reply.status().reason() == Reason::kQuotaExceeded) {
+        IsThrottled(reply.status())) {
       return pending->done(std::move(reply));
     }
     RetryCallLater(*locked, pending, reply.status());

@@ -7,6 +7,7 @@
 
 #include "client/runtime/client_instance.h"
 #include "common/base/completion.h"
+#include "common/base/reason.h"
 
 namespace orbitmq::client {
 
@@ -18,6 +19,9 @@ struct MasterCall {
   // Sends the request. May be called several times.
   std::function<void(const Endpoint& master, Duration timeout, Completion<Done> done)> send;
 };
+
+// Whether a healthy broker rejected the request because of a quota.
+inline bool IsThrottled(const Status& error) { return error.reason() == Reason::kQuotaExceeded; }
 
 // Sends the request, and retries until the timeout as long as it definitely had no effect (no master, no
 // connection, or a broker that is starting, stopping or overloaded). A quota rejection is not retried.
