@@ -359,6 +359,7 @@ MessageStore::Stats DiskStore::stats() const {
   stats.segment_count = static_cast<int64_t>(commit_log_.segments()->size());
   stats.disk_used_ratio = retention_.log_used_ratio();
   stats.root_disk_used_ratio = retention_.root_used_ratio();
+  stats.disk_limited_ratio = retention_.limited_ratio();
   stats.opened_at = opened_at_;
   return stats;
 }
@@ -436,7 +437,7 @@ Progress DiskStore::CloseStep() {
   }
   close_state_ = CloseState::kCheckpoint;
   // The checkpoint passes through that executor too, so it completes after this.
-  if (options_.light_queues) executors_.dispatch->Post([this] { topics_.FoldJournal(); });
+  if (options_.HasLightQueues()) executors_.dispatch->Post([this] { topics_.FoldJournal(); });
   checkpointer_.Write(
       [this](Result<Done> written) { FinishClose(written.ok() ? MarkCleanShutdown() : written.status()); });
   return Progress::kIdle;

@@ -16,5 +16,7 @@ inline constexpr uint64_t kTableFileBytesMax = uint64_t{256} << 20;  // config/*
 // Except config/consumerOffset.json. It must fit the highest maxConsumerOffsets: 20 million entries of about
 // 100 bytes, in up to four tables.
 inline constexpr uint64_t kOffsetsFileBytesMax = uint64_t{16} << 30;
+// The disk usage from which doctor warns. By default, Apache's broker and ours then delete segments early.
+inline constexpr double kDiskFillingRatio = 0.85;
 
 }  // namespace orbitmq::limits

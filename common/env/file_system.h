@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -75,10 +76,18 @@ struct DirEntry {
 };
 
 struct DiskSpace {
-  uint64_t total_bytes = 0;
+  uint64_t total_bytes = 0;   // Used plus free, without reserved blocks, so that used_ratio() is df's Use%.
   uint64_t free_bytes = 0;    // Available to this user.
   uint64_t total_inodes = 0;  // 0 if the file system has no such limit.
   uint64_t free_inodes = 0;
+
+  // From 0 to 1. total_bytes must be positive.
+  double used_ratio() const { return 1 - static_cast<double>(free_bytes) / static_cast<double>(total_bytes); }
+  // The part of the disk that is filled last, of at most `bytes`. The whole disk if `bytes` is 0.
+  DiskSpace Last(int64_t bytes) const {
+    const uint64_t total = bytes > 0 ? std::min(total_bytes, static_cast<uint64_t>(bytes)) : total_bytes;
+    return {total, std::min(free_bytes, total), total_inodes, free_inodes};
+  }
 };
 
 // A lock held for the lifetime of this object. The operating system releases it when the process exits.

@@ -462,7 +462,8 @@ class PosixFileSystem final : public FileSystem {
     if (RetryOnEintr([&] { return ::statvfs(path.c_str(), &info); }) != 0)
       return ErrnoStatus("statvfs", path, errno);
     const uint64_t unit = info.f_frsize;
-    return DiskSpace{info.f_blocks * unit, info.f_bavail * unit, info.f_files, info.f_favail};
+    const uint64_t used_blocks = info.f_blocks - std::min(info.f_blocks, info.f_bfree);
+    return DiskSpace{(used_blocks + info.f_bavail) * unit, info.f_bavail * unit, info.f_files, info.f_favail};
   }
 
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override {

@@ -412,6 +412,8 @@ class MessageStore : public LogAppender, public QueueReader {
     int64_t segment_count = 0;
     double disk_used_ratio = 0;       // The disk that holds the log.
     double root_disk_used_ratio = 0;  // The disk that holds queues, index and config files.
+    // The usage that the store compares with its limits. See StoreOptions::disk_ratio_base_bytes.
+    double disk_limited_ratio = 0;
     int64_t append_us_max = 0;
     WallTime opened_at;
   };

@@ -57,6 +57,8 @@ struct StoreOptions {
   double disk_ratio_reject = 0.90;  // diskSpaceWarningLevelRatio: reject writes above it
   double disk_ratio_force = 0.85;   // diskSpaceCleanForciblyRatio: delete the oldest even if not expired
   bool delete_unexpired = true;     // cleanFileForciblyEnable: allows the deletion above disk_ratio_force
+  // diskRatioBaseBytes: the three ratios refer to DiskSpace::Last of this size.
+  int64_t disk_ratio_base_bytes = 0;
   // Delete no segment before TopicRetention::Start, and none for its age before ConfirmTimes.
   bool await_topic_retention = false;
   // Records within this distance of the log's end are returned by reference, without a copy. They were just
@@ -87,6 +89,10 @@ struct StoreOptions {
     LogOffset record;
   };
   std::vector<RemovedQueueEnd> removed_queue_ends{};
+  // Optional. Turns light queues on while the store runs, and must then stay true. Called on any thread.
+  std::function<bool()> light_queues_turned_on{};
+
+  bool HasLightQueues() const { return light_queues || (light_queues_turned_on && light_queues_turned_on()); }
 };
 
 }  // namespace orbitmq::store

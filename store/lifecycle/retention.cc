@@ -2,6 +2,7 @@
 #include "store/lifecycle/retention.h"
 
 #include <algorithm>
+#include <cmath>
 #include <ctime>
 
 #include "common/base/injected_bug.h"
@@ -32,9 +33,7 @@ int64_t Hours(Duration span) { return std::chrono::duration_cast<std::chrono::ho
 // must be deleted too. A failover usually truncates less than that.
 constexpr uint64_t kNegligibleBackupDivisor = 100'000;
 
-// The disk usage above which topics no longer keep expired segments. It does not depend on delete_unexpired,
-// because the attribute of one topic must not make the broker reject the sends of all topics.
-double TopicOverrideRatio(const StoreOptions& options) {
+double NearlyFullRatio(const StoreOptions& options) {
   return std::min(options.disk_ratio_force, options.disk_ratio_reject);
 }
 
@@ -54,25 +53,28 @@ Result<std::vector<int>> ParseDeleteHours(std::string_view text) {
   return hours;
 }
 
-double Retention::Disk::used_ratio() const {
-  return 1.0 - static_cast<double>(space.free_bytes) / static_cast<double>(space.total_bytes);
-}
-
 // Falls back to the log's disk if the root's usage is unknown.
 const Retention::Disk& Retention::FullerDisk(const Disk& log, const std::optional<Disk>& root) {
-  return root && root->used_ratio() > log.used_ratio() ? *root : log;
+  return root && root->base.used_ratio() > log.base.used_ratio() ? *root : log;
 }
 
 std::optional<Retention::Disk> Retention::StatDisk(const std::string& path) const {
   const auto space = deps_.files.Space(path);
   if (!space.ok() || space->total_bytes == 0) return std::nullopt;
-  return Disk{path, *space};
+  return Disk{path, *space, space->Last(deps_.options.disk_ratio_base_bytes)};
 }
 
 std::string Retention::Describe(const Disk& disk) const {
-  std::string text = StrCat(disk.path, " is ", Percent(disk.used_ratio()),
-                            " full, writes are rejected above ", Percent(deps_.options.disk_ratio_reject),
-                            " (diskSpaceWarningLevelRatio); ", disk.space.free_bytes, " bytes are free");
+  const double limit = deps_.options.disk_ratio_reject;
+  std::string text =
+      StrCat(disk.path, " is ", Percent(disk.space.used_ratio()), " full, writes are rejected ");
+  if (disk.base.total_bytes < disk.space.total_bytes) {
+    StrAppend(text, "below ", std::llround((1 - limit) * static_cast<double>(disk.base.total_bytes)),
+              " free bytes (diskRatioBaseBytes)");
+  } else {
+    StrAppend(text, "above ", Percent(limit), " (diskSpaceWarningLevelRatio)");
+  }
+  StrAppend(text, "; ", disk.space.free_bytes, " bytes are free");
   if (const int64_t oldest_ms = oldest_store_time_ms_.load(std::memory_order_relaxed); oldest_ms > 0) {
     text += StrCat("; the oldest message is ", Hours(deps_.clock.Wall() - FromEpochMillis(oldest_ms)),
                    " h old, fileReservedTime is ", Hours(rules_.Get()->retention), " h");
@@ -98,9 +100,9 @@ LogUsage Retention::Usage() const {
                                               [this](const auto& segment) { return IsExpired(*segment); });
   if (unexpired != segments->end()) usage.expired_end = (*unexpired)->begin().value;
   if (const auto disk = StatDisk(deps_.commit_log.directory())) {
-    const double left = TopicOverrideRatio(options) - disk->used_ratio();
-    usage.bytes_max = std::max<int64_t>(
-        0, usage.bytes + static_cast<int64_t>(left * static_cast<double>(disk->space.total_bytes)));
+    const double kept_free = (1 - NearlyFullRatio(options)) * static_cast<double>(disk->base.total_bytes);
+    const double left = static_cast<double>(disk->space.free_bytes) - kept_free;
+    usage.bytes_max = std::max<int64_t>(0, usage.bytes + static_cast<int64_t>(left));
     usage.limit_option = options.disk_ratio_force <= options.disk_ratio_reject ? "diskSpaceCleanForciblyRatio"
                                                                                : "diskSpaceWarningLevelRatio";
   }
@@ -155,8 +157,8 @@ void Retention::ArmTimer() {
 bool Retention::HasSpaceFor(int64_t bytes) const {
   const auto disk = StatDisk(deps_.options.root);
   if (!disk || bytes <= static_cast<int64_t>(disk->space.total_bytes / kNegligibleBackupDivisor)) return true;
-  const double more = static_cast<double>(bytes) / static_cast<double>(disk->space.total_bytes);
-  return disk->used_ratio() + more <= rules_.Get()->disk_ratio_max;
+  const double left = static_cast<double>(disk->space.free_bytes) - static_cast<double>(bytes);
+  return 1 - left / static_cast<double>(disk->base.total_bytes) <= rules_.Get()->disk_ratio_max;
 }
 
 // Deletes one backup per call, because that may free enough space.
@@ -187,7 +189,7 @@ void Retention::Tick() {
   if (now >= next_clean_) {
     if (rounds_at_any_hour_ > 0) --rounds_at_any_hour_;
     BeginRound();
-  } else if (pressure_ == Pressure::kDeleteOldest || overrides_topics_) {
+  } else if (pressure_ == Pressure::kDeleteOldest || nearly_full_) {
     // Delete between rounds too, because the disk may fill up faster than the rounds free space.
     deletions_left_ = 1;
     delete_task_.Signal();
@@ -219,11 +221,12 @@ Retention::Pressure Retention::CheckDiskUsage() {
   const auto log_disk = StatDisk(deps_.commit_log.directory());
   if (!log_disk) return Pressure::kNone;
   const auto root_disk = StatDisk(options.root);
-  log_used_ratio_.store(log_disk->used_ratio(), std::memory_order_relaxed);
-  if (root_disk) root_used_ratio_.store(root_disk->used_ratio(), std::memory_order_relaxed);
+  log_used_ratio_.store(log_disk->space.used_ratio(), std::memory_order_relaxed);
+  if (root_disk) root_used_ratio_.store(root_disk->space.used_ratio(), std::memory_order_relaxed);
   const Disk& fuller = FullerDisk(*log_disk, root_disk);
-  const double used = fuller.used_ratio();
-  overrides_topics_ = used > TopicOverrideRatio(options);
+  const double used = fuller.base.used_ratio();
+  limited_ratio_.store(used, std::memory_order_relaxed);
+  nearly_full_ = used > NearlyFullRatio(options);
   const bool was_paused = deps_.write_state.paused();
   const bool full = used > options.disk_ratio_reject;
   const bool was_rejected = deps_.write_state.rejected_by_system();
@@ -288,6 +291,13 @@ bool Retention::ExceedsSizeLimit(const SegmentFile& segment) const {
 bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
   if (deps_.options.await_topic_retention && !deps_.topics.confirmed()) return true;
   return !deps_.topics.HasScanned(segment.end()) || deps_.topics.HolderBelow(segment.end()).has_value();
+}
+
+// Turning off delete_unexpired is not enough, because one topic's attribute must not make a shared broker
+// reject the sends of all topics. A broker that also goes by free bytes runs on someone's own machine, where
+// other programs fill the disk.
+bool Retention::OverridesTopics() const {
+  return nearly_full_ && (deps_.options.delete_unexpired || deps_.options.disk_ratio_base_bytes == 0);
 }
 
 bool Retention::IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const {
@@ -380,12 +390,14 @@ Progress Retention::DeleteSegment() {
   const bool awaits_upload = deps_.catalogs.tiering() && oldest->end() > archive.archived_end &&
                              !BugInjected(Bug::kDeleteUnarchived);
   const bool replaced = IsReplacedByArchive(*oldest, archive.archived_end);
-  const bool forced = pressure_ == Pressure::kDeleteOldest || (replaced && overrides_topics_);
+  const bool replaced_under_pressure = replaced && nearly_full_;
+  const bool forced = pressure_ == Pressure::kDeleteOldest || replaced_under_pressure;
   if (oldest->end() >= archive.keep_from || (awaits_upload && !forced)) return Progress::kIdle;
   const bool over_size_limit = !awaits_upload && ExceedsSizeLimit(*oldest);
   const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();
   if (!over_size_limit && !forced && !(may_delete_expired && IsExpired(*oldest))) return Progress::kIdle;
-  if (!over_size_limit && !overrides_topics_ && IsHeldByTopic(*oldest)) return Progress::kIdle;
+  if (!over_size_limit && !replaced_under_pressure && !OverridesTopics() && IsHeldByTopic(*oldest))
+    return Progress::kIdle;
   if (!IsCheckpointed(oldest->end()) || !IsReleased(oldest)) return Progress::kIdle;
   --deletions_left_;
   const bool early = !over_size_limit && forced && !replaced && (awaits_upload || !IsExpired(*oldest));

@@ -30,7 +30,7 @@ namespace orbitmq::store {
 // Segments older than the retention time are deleted during the hours in deleteWhen; segments outside the
 // newest retention_bytes of the log are deleted at any hour. An expired segment is kept while it contains
 // unexpired messages of a topic with its own retention time, unless the log exceeds retention_bytes or the
-// disk is above disk_ratio_force or disk_ratio_reject.
+// disk is above disk_ratio_force or disk_ratio_reject (see OverridesTopics).
 //
 // Also monitors the disks of the log and of the store root, and acts on the fuller one:
 //  - Above disk_ratio_max it deletes tail backups (tail_backup.h) first, and expired segments at any hour.
@@ -81,6 +81,8 @@ class Retention final {
   // Usage of the log's disk, and of the disk with queues, index and config files.
   double log_used_ratio() const { return log_used_ratio_.load(std::memory_order_relaxed); }
   double root_used_ratio() const { return root_used_ratio_.load(std::memory_order_relaxed); }
+  // The usage that is compared with the limits: that of the fuller disk, relative to disk_ratio_base_bytes.
+  double limited_ratio() const { return limited_ratio_.load(std::memory_order_relaxed); }
   // Describes the disk: path, usage, limit and age of the oldest message. Queries the file system. Threads:
   // any.
   std::string DescribeSpace() const;
@@ -100,7 +102,7 @@ class Retention final {
   struct Disk {
     const std::string& path;
     DiskSpace space;
-    double used_ratio() const;
+    DiskSpace base;  // The part to which the limits refer.
   };
   // nullopt if the file system does not report its usage.
   std::optional<Disk> StatDisk(const std::string& path) const;
@@ -111,7 +113,9 @@ class Retention final {
   bool DropTailBackup();                 // Returns whether it has freed space.
   Pressure pressure_ = Pressure::kNone;  // As of the last check.
   bool reserve_exhausted_ = false;       // The reserve above disk_ratio_reject was used up at the last check.
-  bool overrides_topics_ = false;  // At the last check, the disk was too full to keep segments for topics.
+  bool nearly_full_ = false;  // At the last check, the disk was above disk_ratio_force or disk_ratio_reject.
+  // Whether the disk is too full to keep expired segments for topics.
+  bool OverridesTopics() const;
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
   bool IsExpired(const SegmentFile& segment) const;
@@ -137,6 +141,7 @@ class Retention final {
   SnapshotCell<RetentionRules> rules_;
   std::atomic<double> log_used_ratio_{0};
   std::atomic<double> root_used_ratio_{0};
+  std::atomic<double> limited_ratio_{0};
   // Store time of the oldest message in milliseconds (0 = unknown), and the log offset it was read from.
   std::atomic<int64_t> oldest_store_time_ms_{0};
   LogOffset oldest_log_offset_{-1};

@@ -202,6 +202,10 @@ ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, Bat
   return result.outcome;
 }
 
+void QueueTable::Reserve(std::string_view light_queue) {
+  if (Find(light_queue, 0) == nullptr) TrackChange(GetOrCreate(ordinary_files_, light_queue, 0));
+}
+
 // Adds a last unit that points below the log, as in any queue whose messages have expired, so that recovery
 // and Apache's broker can find the queue's end in its files.
 void QueueTable::AddExpiredQueue(std::string_view topic, QueueId id, QueueOffset end, LogOffset log_min) {

@@ -43,6 +43,9 @@ class QueueTable final {
   enum class Record : uint8_t { kSingle, kInnerBatch };
   ConsumeQueue::PutOutcome Put(std::string_view topic, QueueId id, BatchUnit record, Record kind);
 
+  // Creates an empty light queue if it is missing. It has no files; only the checkpoint lists it.
+  void Reserve(std::string_view light_queue);
+
   // Creates an empty queue whose next offset is `end`, or advances one that has no records from `log_min` on.
   // `log_min` must be positive.
   void AddExpiredQueue(std::string_view topic, QueueId id, QueueOffset end, LogOffset log_min);

@@ -34,6 +34,8 @@ class QueueBuilder final {
   AddResult PutIntoQueue(const MessageView& record);
 
  private:
+  void ReserveLightQueues(const MessageView& record);
+
   QueueTable& queues_;
   KeyIndex& index_;
   const DeletedTopics& deleted_;

@@ -16,11 +16,14 @@ class LightQueueShareTest : public AccessFixture {
  protected:
   static constexpr int kCapacity = 200;
 
-  void SetUp() override {
+  void StartWithLimit() {
     BrokerOptions options = Secured();
     options.enable_lmq = options.enable_multi_dispatch = true;
     options.limits[Limit::kLightQueues] = kCapacity;
     Start(options);
+  }
+  void SetUp() override {
+    StartWithLimit();
     ASSERT_TRUE(Eventually([&] { return Send().code == 0; }));
     guest_ = NewUser("guest", {Allow("Topic:*", "Pub"), Allow("Group:G", "Sub")});
     used_before_ = Used();
@@ -63,6 +66,33 @@ TEST_F(LightQueueShareTest, PipelinedSends_CannotExceedTheShare) {
   Run(seconds(3));
   EXPECT_GT(Used(), kCapacity / 2);
   EXPECT_LT(Used(), kCapacity);
+}
+
+TEST_F(LightQueueShareTest, DelayedMessages_KeepTheirQueuesAcrossRestarts) {
+  constexpr int kQueues = 100;
+  for (int i = 0; i < kQueues; ++i) {
+    const std::string properties = ToQueues(StrCat("%LMQ%later", i)) + "DELAY\00118\002";
+    ASSERT_EQ(guest_->Call(SendRequest({.properties = properties})).code, 0);
+  }
+  const int64_t used = Used();
+  EXPECT_GT(used, used_before_ + kQueues);
+  const auto restart = [&] {
+    StartWithLimit();
+    caller_ = NewSigningCaller("admin");
+    Run(seconds(3));
+    EXPECT_EQ(Used(), used);
+  };
+  Crash();  // Recovery finds them in the log.
+  restart();
+  Stop();  // Now they are in the checkpoint.
+  restart();
+  guest_ = NewUser("another", {Allow("Topic:*", "Pub")});
+  EXPECT_EQ(SendBatchTo(kQueues), proto::ResponseCode::kLmqQuotaExceeded);
+
+  Run(std::chrono::hours(2) + seconds(10));
+  caller_ = NewSigningCaller("admin");  // The idle connection has been closed.
+  EXPECT_EQ(PullAll("%LMQ%later7").size(), 1u);
+  EXPECT_EQ(Used(), used);
 }
 
 TEST_F(LightQueueShareTest, ResentRetry_NeedsNoRightOnItsLightQueues_AndMayBeEmpty) {

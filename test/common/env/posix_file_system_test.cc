@@ -2,6 +2,7 @@
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -228,6 +229,11 @@ TEST_F(PosixFiles, Space_IsPlausible) {
   ASSERT_TRUE(space.ok());
   EXPECT_GT(space->total_bytes, 0u);
   EXPECT_LE(space->free_bytes, space->total_bytes);
+  // As in df, the blocks that are reserved for root count as neither used nor free.
+  struct statvfs info = {};
+  ASSERT_EQ(statvfs(dir_.path().c_str(), &info), 0);
+  const auto used = static_cast<double>(info.f_blocks - info.f_bfree);
+  EXPECT_NEAR(space->used_ratio(), used / (used + static_cast<double>(info.f_bavail)), 0.01);
   EXPECT_EQ(files_->Space(dir_ / "absent").status().code(), StatusCode::kNotFound);
 }
 

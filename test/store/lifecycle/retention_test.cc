@@ -307,6 +307,27 @@ TEST_F(RetentionTest, DiskAboveRejectRatio_RejectsWithPathUsageAndLimit) {
   EXPECT_TRUE(Await(Send({})).ok());
 }
 
+TEST_F(RetentionTest, RatioBase_LargeDiskNearlyFull_GoesByFreeBytes) {
+  options.disk_ratio_base_bytes = int64_t{20} << 30;
+  Open();
+  WriteSegments(3);
+  disk().SetSpaceLimit(uint64_t{100} << 30);
+  const auto fill = [this](uint64_t percent) {
+    disk().OccupyPercent(percent);
+    RunFor(seconds(3));
+  };
+  fill(95);
+  EXPECT_TRUE(store().writable().ok());
+  EXPECT_EQ(store().watermarks().min.value, 0);
+  EXPECT_NEAR(store().stats().disk_used_ratio, 0.95, 0.005);
+  EXPECT_NEAR(store().stats().disk_limited_ratio, 0.75, 0.01);
+  fill(99);
+  EXPECT_NE(store().writable().text().find("below 2147483648 free bytes"), std::string_view::npos)
+      << store().writable().ToString();
+  fill(97);
+  EXPECT_TRUE(store().writable().ok());
+}
+
 TEST_F(RetentionTest, SeparateQueueDiskFull_RejectsAndNamesDisk) {
   options.commit_log_dir = "/log/commitlog";
   Open();
