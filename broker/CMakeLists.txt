@@ -59,6 +59,7 @@ orbitmq_module(NAME broker
     config/advertised_address.cc
     config/broker_options.cc
     config/broker_ports.cc
+    config/level_defaults.cc
     config/resolve_options.cc
     delay/delay_queues.cc
     elected_durability/ack_gate.cc

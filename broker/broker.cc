@@ -19,6 +19,7 @@
 #include "broker/clients/parked_requests.h"
 #include "broker/config/advertised_address.h"
 #include "broker/config/broker_ports.h"
+#include "broker/config/level_defaults.h"
 #include "broker/failover/elected_role.h"
 #include "broker/failover/readiness.h"
 #include "broker/failover/static_role.h"
@@ -34,7 +35,6 @@
 #include "common/env/async.h"
 #include "remoting/access/secret_reloader.h"
 #include "store/api/store_files.h"
-#include "store/api/unsupported_content.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -50,8 +50,10 @@ constexpr Duration kSlaveCatchUpTimeout = std::chrono::seconds(3);
 // dependency order.
 class BrokerProcess final : public Broker {
  public:
-  BrokerProcess(Env& env, BrokerOptions options)
-      : env_(env), options_(std::move(options)), executors_(env, options_.Get()->server_selector_threads) {}
+  BrokerProcess(Env& env, BrokerOptions options, std::shared_ptr<FormatLevel> level)
+      : env_(env), options_(std::move(options)), executors_(env, options_.Get()->server_selector_threads) {
+    tables_.format_level = std::move(level);
+  }
   ~BrokerProcess() override;
 
   Status Open();
@@ -577,16 +579,15 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 
 Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
                                               std::vector<ConfigEntry> overrides) {
-  const Status supported =
-      store::CheckFormatLevel(env.files(), options.store_path_root_dir, env.identity().release);
-  if (!supported.ok()) return supported;
+  const auto level = PrepareFormatLevel(env, options);
+  if (!level.ok()) return level.status();
   const Status restored =
       RestoreChangedOptions(env, OptionFilesOf(options), BindBrokerOptions(options), overrides);
   if (!restored.ok()) return restored;
   if (Status resolved = ResolveDefaults(env.identity(), options); !resolved.ok()) return resolved;
   if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
   if (const auto warning = AdvertisedAddressWarning(options, env.identity())) env.log().Warn(*warning);
-  auto broker = std::make_unique<BrokerProcess>(env, std::move(options));
+  auto broker = std::make_unique<BrokerProcess>(env, std::move(options), *level);
   if (Status opened = broker->Open(); !opened.ok()) return opened;
   if (Status serving = broker->Serve(std::move(overrides)); !serving.ok()) return serving;
   return std::unique_ptr<Broker>(std::move(broker));

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/config/level_defaults.h"
 #include "broker/delay/delay_queues.h"
 #include "broker/metadata/saves.h"
 #include "broker/pop/pop_service.h"
@@ -85,6 +86,26 @@ Status CheckContentIsSupported(FileSystem& files, const BrokerOptions& options) 
   return problems.empty() ? Status() : Status(StatusCode::kNotSupported, Join(problems, ". "));
 }
 
+// Apache's broker keeps all offsets in another file while light queues are enabled. The offsets carry over
+// when that changes. If both files exist, the unused one is outdated, and a later change must not return to
+// it.
+Status KeepOneOffsetFile(Env& env, const std::string& used, const std::string& other) {
+  FileSystem& files = env.files();
+  const bool has_both = files.Exists(used) || files.Exists(used + ".bak");
+  const std::string to = has_both ? other + ".unused" : used;
+  bool renamed = false;
+  // In this order, the next startup completes an interrupted move.
+  for (const char* suffix : {".journal", "", ".bak"}) {
+    if (!files.Exists(other + suffix)) continue;
+    if (Status s = files.Rename(other + suffix, to + suffix); !s.ok()) return s;
+    if (Status s = files.SyncDirectory(DirectoryOf(used)); !s.ok()) return s;
+    renamed = true;
+  }
+  if (renamed)
+    env.log().Info("renamed the offset file that enableLmq does not select", {{"from", other}, {"to", to}});
+  return {};
+}
+
 }  // namespace
 
 // Fails if there is a log but no config/. The broker creates config/ before the first segment, so the
@@ -124,11 +145,11 @@ Status BrokerTables::Load(const Dependencies& deps) {
   using store::StoreFile;
   const auto options = deps.options.Get();
   const auto path = [&](StoreFile file) { return store::PathOf(options->store_path_root_dir, file); };
-  format_level = std::make_unique<FormatLevel>(deps.env, path(StoreFile::kFormatLevel));
   boot = std::make_unique<BootFile>(deps.env, *options);
   Status status = boot->Load(!deps.store.recovery().clean_shutdown);
   if (status.ok() && deps.store.watermarks().appended < deps.confirmed) status = boot->MarkLostTail();
   if (status.ok()) status = format_level->Load();
+  if (status.ok()) status = format_level->Raise("initialFormatLevel", StartupLevelOf(*options));
   const auto add = [&]<class Table>(std::unique_ptr<Table>& member, std::optional<QueueId> log_queue,
                                     typename Table::Dependencies table_deps) {
     if (!status.ok()) return;
@@ -141,6 +162,7 @@ Status BrokerTables::Load(const Dependencies& deps) {
   quota_ledger = std::make_shared<QuotaLedger>(deps.env.clock());
   std::pair offset_files(StoreFile::kConsumerOffsets, StoreFile::kLightQueueOffsets);
   if (options->enable_lmq) std::swap(offset_files.first, offset_files.second);
+  if (status.ok()) status = KeepOneOffsetFile(deps.env, path(offset_files.first), path(offset_files.second));
   // All replicated tables, with their queues in the metadata log; the store uses queues 0 and 5.
   // Slaves copy them in this order. The users come first, so that a large table cannot delay a revocation.
   add(users, 3, {deps.env, deps.disk, deps.options, path(StoreFile::kUsers)});
@@ -151,8 +173,7 @@ Status BrokerTables::Load(const Dependencies& deps) {
       {deps.env, deps.disk, deps.options, deps.limits[Limit::kConsumerGroups], path(StoreFile::kGroups),
        path(StoreFile::kConsumeModes)});
   add(offsets, std::nullopt,
-      {deps.env, deps.disk, deps.limits[Limit::kConsumerOffsets], path(offset_files.first),
-       path(offset_files.second)});
+      {deps.env, deps.disk, deps.limits[Limit::kConsumerOffsets], path(offset_files.first)});
   add(quotas, 4,
       {deps.env, deps.disk, deps.options, path(StoreFile::kQuotas),
        std::bind_front(&QuotaLedger::Configure, quota_ledger)});

@@ -48,7 +48,7 @@ struct BrokerTables final {
   // Writes all tables. Errors are combined into one status.
   void Save(Completion<Done> done);
 
-  std::unique_ptr<FormatLevel> format_level{};
+  std::shared_ptr<FormatLevel> format_level{};  // Set it before Load, which loads it.
   std::unique_ptr<BootFile> boot{};
 
   std::unique_ptr<TopicTable> topics{};

@@ -6,14 +6,17 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <initializer_list>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include <gflags/gflags.h>
 
 #include "broker/broker.h"
+#include "broker/config/level_defaults.h"
 #include "common/base/strings.h"
 #include "common/env/posix_file_system.h"
 #include "common/process/child_process.h"
@@ -61,6 +64,8 @@ namespace {
 constexpr Duration kStartupRegistrationTimeout = std::chrono::seconds(1);
 constexpr Duration kConsoleStartTimeout = std::chrono::seconds(10);
 constexpr Duration kShutdownTimeout = std::chrono::seconds(10);
+// The default ratios then reject sends below 2 GiB of free space, which is two log segments.
+constexpr int64_t kStandaloneDiskRatioBase = int64_t{20} << 30;
 constexpr const char* kLoopback = "127.0.0.1";
 
 // The options that -m prints: the supported fields that Apache 5.x marks with @ImportantField
@@ -136,6 +141,23 @@ void DefaultStandaloneHost(LoadedConfig& config) {
   }
 }
 
+bool SetsAny(std::span<const ConfigEntry> entries, std::initializer_list<std::string_view> keys) {
+  return std::ranges::any_of(
+      entries, [keys](const ConfigEntry& entry) { return std::ranges::find(keys, entry.key) != keys.end(); });
+}
+
+void SetStandaloneDefaults(std::span<const ConfigEntry> entries, BrokerOptions& options) {
+  options.bind_address = kLoopback;
+  options.grpc_server_port = kStandardGrpcPort;
+  options.namesrv_addr.clear();
+  if (SetsAny(entries,
+              {"diskMaxUsedSpaceRatio", "diskSpaceCleanForciblyRatio", "diskSpaceWarningLevelRatio"}))
+    return;
+  // Such a broker shares its disk, often a large and nearly full one, with other programs.
+  options.disk_ratio_base_bytes = kStandaloneDiskRatioBase;
+  options.clean_file_forcibly_enable = false;
+}
+
 // Precedence: command line, then environment, then configuration file, then defaults.
 Result<LoadedConfig> ReadOptions(FileSystem& files) {
   LoadedConfig config;
@@ -145,11 +167,8 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (!entries.ok()) return entries.status();
   config.overrides = process::ReadOverrides(FLAGS_set, bindings);
   if (const char* from_environment = std::getenv("NAMESRV_ADDR")) options.namesrv_addr = from_environment;
-  if (FLAGS_standalone) {
-    options.bind_address = kLoopback;
-    options.grpc_server_port = kStandardGrpcPort;
-    options.namesrv_addr.clear();
-  }
+  if (FLAGS_standalone) SetStandaloneDefaults(*entries, options);
+  options.lmq_follows_level = !SetsAny(*entries, {"enableLmq", "enableMultiDispatch"});
   if (FLAGS_namesrv_port < 0 || FLAGS_namesrv_port > 65535) {
     return Status(StatusCode::kInvalidArgument,
                   StrCat("--namesrv-port: ", FLAGS_namesrv_port, " not in range 0..65535"));
@@ -172,6 +191,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (FLAGS_standalone) DefaultStandaloneHost(config);
   options.config_file = FLAGS_c;
   options.accept_missing = FLAGS_accept_missing;
+  options.serves_alone = FLAGS_standalone && options.namesrv_addr.empty();
   if (FLAGS_standalone && !options.namesrv_addr.empty()) {
     config.report.warnings.push_back(
         StrCat("--standalone: the broker registers with its own NameServer and also with ",
@@ -365,8 +385,11 @@ int Run() {
   if (!config.ok()) return Fail(config.status());
   if (FLAGS_p || FLAGS_m) {
     // Fill in unset names and addresses from this host.
-    const Status resolved = ResolveDefaults(net::NewRealEnv(NullLogger())->identity(), config->options);
+    const auto env = net::NewRealEnv(NullLogger());
+    const Status resolved = ResolveDefaults(env->identity(), config->options);
     if (!resolved.ok()) return Fail(resolved);
+    // The data directory may be unreadable for this user, which only leaves the defaults of the base level.
+    (void)PrepareFormatLevel(*env, config->options);
     for (const std::string& warning : config->report.warnings) {
       std::fprintf(stderr, "mqbroker: warning: %s\n", warning.c_str());
     }

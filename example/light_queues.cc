@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Gives each device its own inbox without a topic per device: a message is stored once and dispatched to the
-// light message queues that it lists. The broker needs enableLmq=true and enableMultiDispatch=true.
+// light message queues that it lists. They are on by default from format level 2.
 #include <cstdio>
 #include <semaphore>
 #include <span>

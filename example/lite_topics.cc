@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Keeps each conversation in its own lite topic, and reads one of them in order. The broker needs
-// enableLmq=true and enableMultiDispatch=true. Create the parent topic and the group first:
-//   mqadmin raiseFormatLevel --level 2 --yes
+// Keeps each conversation in its own lite topic, and reads one of them in order.
+// Create the parent topic and the group first:
 //   mqadmin updateTopic -c DefaultCluster -t Chats -a +message.type=LITE
 //   mqadmin updateSubGroup -c DefaultCluster -g chat-servers --attributes +lite.bind.topic=Chats
 #include <cstdio>

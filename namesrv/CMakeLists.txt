@@ -8,6 +8,7 @@ orbitmq_module(NAME controller
     controller/group_records.cc
     controller/group_rules.cc
     controller/heartbeats.cc
+    controller/level_guard.cc
     controller/raft_engine.cc
     controller/raft_types.cc
     controller/supervisor.cc

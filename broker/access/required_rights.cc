@@ -73,7 +73,7 @@ Result<Rights> RequiredRights::OfRequest(const net::RequestKind& kind,
     case proto::RequestCode::kSendMessageV2:
     case proto::RequestCode::kSendBatchMessage:
       // A retry keeps the list of its original's light queues, but enters none of them.
-      if (light_queues_enabled_ && !std::ranges::any_of(subjects->topics, IsRetryTopic))
+      if (startup_options_->HasLightQueues() && !std::ranges::any_of(subjects->topics, IsRetryTopic))
         AddLightQueues(request, rights);
       break;
     case proto::RequestCode::kSendReplyMessage:
@@ -188,8 +188,8 @@ std::vector<Rights> RequiredRights::OfRecord(net::ActionSet actions, const Messa
   std::vector<Rights> ways(1);
   AddTopic(actions, topic, groups, ways.front());
   // Retries and dead letters keep the property, but are not in the light queues.
-  if (!light_queues_enabled_ || (actions & net::SetOf(net::Action::kSub)) == 0 || topic != record.topic ||
-      IsRetryTopic(topic) || IsDlqTopic(topic)) {
+  if (!startup_options_->HasLightQueues() || (actions & net::SetOf(net::Action::kSub)) == 0 ||
+      topic != record.topic || IsRetryTopic(topic) || IsDlqTopic(topic)) {
     return ways;
   }
   if (const auto queues = store::LightQueuesOf(record.properties); queues.ok()) {

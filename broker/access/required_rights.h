@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,7 +37,7 @@ class RequiredRights final {
                  const ConsumerOffsets& offsets)
       : options_(options),
         cluster_(options.Get()->broker_cluster_name),
-        light_queues_enabled_(options.Get()->enable_lmq),
+        startup_options_(options.Get()),
         groups_(groups),
         offsets_(offsets) {}
 
@@ -60,7 +61,7 @@ class RequiredRights final {
 
   const SnapshotCell<BrokerOptions>& options_;
   const std::string cluster_;
-  const bool light_queues_enabled_;
+  const std::shared_ptr<const BrokerOptions> startup_options_;  // Saves a lock for each send.
   const GroupTable& groups_;
   const ConsumerOffsets& offsets_;
 };

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "broker/admin/ha_admin.h"
+#include "broker/config/level_defaults.h"
+#include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
 #include "common/message/names.h"
@@ -84,7 +86,7 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
                       "nothing was changed: a role change is in progress; retry when it has finished");
   }
   const auto before = deps_.options.Get();
-  BrokerOptions options = *before;
+  BrokerOptions options = WithLevelDefaults(*before);
   const auto bindings = BindBrokerOptions(options);
   const ConfigReport report = ApplyConfig(bindings, *entries, ApplyMode::kReload);
   if (Status applied = report.status(); !applied.ok()) return ReplyBadRequest(request, applied);
@@ -190,7 +192,7 @@ void BrokerAdmin::ClearDiscardedLogEnd() {
 }
 
 void BrokerAdmin::GetConfig(net::ServerRequest request) {
-  BrokerOptions options = *deps_.options.Get();
+  BrokerOptions options = WithLevelDefaults(*deps_.options.Get());
   const proto::GetBrokerConfigResponseHeader header{.version = proto::EncodeBody(version_)};
   // Omit the TLS options and most access options, which reveal the location of keys. mqadmin doctor and
   // explainAccess need the rest.
@@ -380,10 +382,10 @@ void BrokerAdmin::AddStore(Table& table) const {
   table["commitLogDiskRatio"] = ratio;
   table["consumeQueueDiskRatio"] = proto::FormatJavaDouble(stats.root_disk_used_ratio);
   table[StrCat("commitLogDiskRatio_", CommitLogDirectory(*options))] = ratio;
+  if (options->disk_ratio_base_bytes > 0)
+    table["diskLimitedRatio"] = proto::FormatJavaDouble(stats.disk_limited_ratio);
   // Only doctor needs this, for a disk that is filling up, and it takes a scan of all statistics.
-  constexpr double kFillingRatio = 0.85;
-  if (std::max(stats.disk_used_ratio, stats.root_disk_used_ratio) >= kFillingRatio ||
-      !deps_.store.writable().ok())
+  if (stats.disk_limited_ratio >= limits::kDiskFillingRatio || !deps_.store.writable().ok())
     AddMostWrittenTopics(table);
   if (auto space = deps_.env.files().Space(options->store_path_root_dir); space.ok()) {
     table["commitLogDirCapacity"] =

@@ -23,7 +23,8 @@ constexpr size_t kLiteQueuesPerRemoval = 4096;
 }  // namespace
 
 LiteExpiry::LiteExpiry(Dependencies deps) : deps_(deps) {
-  if (deps_.options.Get()->enable_lmq) Spawn(deps_.worker, lifetime_.token(), Run());
+  const auto options = deps_.options.Get();
+  if (options->enable_lmq || options->lmq_follows_level) Spawn(deps_.worker, lifetime_.token(), Run());
 }
 
 Async<Done> LiteExpiry::Run() {
@@ -34,7 +35,7 @@ Async<Done> LiteExpiry::Run() {
       term_seen_at_ = deps_.env.clock().Monotonic();
       previous_command_end_ = 0;
     }
-    if (!CheckTerm().ok()) continue;
+    if (!CheckTerm().ok() || !deps_.options.Get()->HasLightQueues()) continue;
     const Result<Done> scanned = co_await Scan();
     if (!CheckTerm().ok()) continue;
     if (!scanned.ok())

@@ -344,9 +344,10 @@ void AddClients(Rows& rows) {
            "removeExpiredLmqFiles", Reload::kNo,
            "Removes the files of light queues whose messages have all expired. Their offsets are then kept "
            "only in a checkpoint that Apache's broker does not read."),
-       BoolOption<&B::enable_lmq>(
-           "enableLmq", Reload::kNo,
-           "Whether to enable light message queues and lite topics. Set it on the slaves as well."),
+       BoolOption<&B::enable_lmq>("enableLmq", Reload::kNo,
+                                  "Whether to enable light message queues and lite topics. Set it on the "
+                                  "slaves as well. If neither this "
+                                  "nor enableMultiDispatch is set, both are true from format level 2 on."),
        BoolOption<&B::enable_multi_dispatch>(
            "enableMultiDispatch", Reload::kNo,
            "Required for light message queues; must have the same value as enableLmq."),
@@ -500,7 +501,16 @@ void AddRetention(Rows& rows) {
            "broker keeps them and rejects sends when the disk fills up."),
        IntOption<&B::disk_space_warning_level_ratio>(
            "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
-           "Disk usage, in percent, above which the broker rejects sends.")});
+           "Disk usage, in percent, above which the broker rejects sends."),
+       IntOption<&B::disk_ratio_base_bytes>(
+           "diskRatioBaseBytes", {0, int64_t{1} << 50}, Reload::kNo,
+           "If not 0, the three disk ratios refer only to the last this many bytes of a larger disk, which "
+           "makes them limits on free space. With --standalone and none of the ratios set, the default is "
+           "20 GiB, and that of cleanFileForciblyEnable is false."),
+       IntOption<&B::initial_format_level>(
+           "initialFormatLevel", {1, 2}, Reload::kNo,
+           "Format level of a new standalone broker, or of a new cluster whose controllers have "
+           "newClusterBrokers. Use 1 if you may return to Apache's broker. It has no effect afterwards.")});
 }
 
 void AddDelivery(Rows& rows) {

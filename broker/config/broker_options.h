@@ -160,6 +160,16 @@ struct BrokerOptions {
   // Start even if the log or config/ is missing. Applies to a single startup, so it is not in the option
   // table.
   bool accept_missing = false;
+  // Not options: --standalone without another NameServer, and whether enableLmq was left unset.
+  bool serves_alone = false;
+  bool lmq_follows_level = false;
+  // Not options; set by PrepareFormatLevel (level_defaults.h).
+  bool started_empty = false;
+  std::function<bool()> level_enables_lmq{};
+  int32_t initial_format_level = 2;
+
+  // Use this instead of enable_lmq, because raising the format level turns light queues on without a restart.
+  bool HasLightQueues() const { return enable_lmq || (level_enables_lmq && level_enables_lmq()); }
 
   // Store.
   std::string store_path_root_dir;
@@ -194,6 +204,7 @@ struct BrokerOptions {
   int32_t disk_space_clean_forcibly_ratio = 85;
   bool clean_file_forcibly_enable = true;
   int32_t disk_space_warning_level_ratio = 90;
+  int64_t disk_ratio_base_bytes = 0;
   int32_t max_transfer_bytes_in_memory = 262'144;
   int32_t max_transfer_count_in_memory = 32;
   int32_t max_transfer_bytes_in_disk = 65'536;

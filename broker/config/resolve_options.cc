@@ -192,6 +192,7 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.queue_file_units = (options.mapped_file_size_consume_queue + 19) / 20;
   store.batch_queue_file_units = (options.mapped_file_size_batch_queue + 45) / 46;
   store.light_queues = options.enable_lmq;
+  store.light_queues_turned_on = options.level_enables_lmq;
   store.remove_expired_light_queues = options.remove_expired_lmq_files;
   store.index_slots = options.max_hash_slot_num;
   store.index_entries = options.max_index_num;
@@ -206,6 +207,7 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.disk_ratio_max = options.disk_max_used_space_ratio / 100.0;
   store.disk_ratio_reject = options.disk_space_warning_level_ratio / 100.0;
   store.disk_ratio_force = options.disk_space_clean_forcibly_ratio / 100.0;
+  store.disk_ratio_base_bytes = options.disk_ratio_base_bytes;
   store.delete_unexpired = options.clean_file_forcibly_enable;
   store.follower = options.broker_role == BrokerRole::kSlave;
   store.needs_confirmation = options.enable_controller_mode;

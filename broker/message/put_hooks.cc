@@ -85,7 +85,8 @@ std::optional<PutRejection> RejectInnerBatch(PutMessage& message, const PutConte
 
 std::optional<PutRejection> RejectBadLightQueues(PutMessage& message, const PutContext& context) {
   const bool direct = IsLightQueue(message.topic);
-  if (!(direct || message.system.light_queues) || !context.options.Get()->enable_lmq) return std::nullopt;
+  if (!(direct || message.system.light_queues) || !context.options.Get()->HasLightQueues())
+    return std::nullopt;
   constexpr int32_t kIllegal = proto::ResponseCode::kMessageIllegal;
   if (direct)
     return PutRejection{kIllegal,
@@ -123,7 +124,7 @@ std::optional<PutRejection> RouteLiteTopic(PutMessage& message, const proto::Top
     RemoveProperty(message.properties, property::kInnerMultiDispatch);
     return std::nullopt;
   }
-  if (!context.options.Get()->enable_lmq)
+  if (!context.options.Get()->HasLightQueues())
     return illegal("lite topics need enableLmq=true and enableMultiDispatch=true on this broker");
   if (const Status valid = CheckLiteTopicName(value(kLiteTopicProperty)); !valid.ok())
     return illegal(valid.text());

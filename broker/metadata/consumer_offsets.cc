@@ -32,12 +32,8 @@ ConsumerOffsets::ConsumerOffsets(Dependencies deps)
 
 Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Dependencies deps) {
   auto offsets = std::make_unique<ConsumerOffsets>(std::move(deps));
-  const auto exists = [&files = offsets->deps_.env.files()](const std::string& path) {
-    return !path.empty() && (files.Exists(path) || files.Exists(path + ".bak"));
-  };
-  const Dependencies& stored = offsets->deps_;
   const Status read = PersistedFile::Load(
-      stored.env, exists(stored.fallback_path) && !exists(stored.path) ? stored.fallback_path : stored.path,
+      offsets->deps_.env, offsets->deps_.path,
       [&offsets](std::string_view text) { return offsets->Read(text); }, limits::kOffsetsFileBytesMax);
   if (!read.ok()) return read;
   proto::DataVersion any;

@@ -42,8 +42,6 @@ class ConsumerOffsets final : public ReplicatedTable {
     Executor& disk;
     SharedLimit& limit;
     std::string path;
-    // Fallback if `path` does not exist: toggling enableLmq moves all offsets to a different file.
-    std::string fallback_path{};
   };
   // A waiting pop is retried every few seconds, which counts as popping.
   static constexpr Duration kRecentPop = std::chrono::seconds(30);

@@ -166,7 +166,7 @@ Status GroupTable::Apply(std::string_view operation, std::string_view body) {
 
 GroupRef GroupTable::Find(std::string_view group) const {
   // MQTT front ends use one group per device. These groups exist implicitly, without a table entry.
-  if (store::IsValidLmqName(group) && deps_.options.Get()->enable_lmq) {
+  if (store::IsValidLmqName(group) && deps_.options.Get()->HasLightQueues()) {
     auto lmq_group = std::make_shared<proto::SubscriptionGroupConfig>();
     lmq_group->group_name = group;
     return lmq_group;

@@ -42,10 +42,12 @@ Status CheckCanHaveLiteTopics(std::string_view topic, const BrokerOptions& optio
   };
   if (IsRetryTopic(topic) || IsDlqTopic(topic) || IsLightQueue(topic))
     return invalid("is not allowed for retry topics, dead-letter topics and light queues");
-  if (!options.enable_lmq) return invalid("needs enableLmq=true and enableMultiDispatch=true on all brokers");
-  if (format_level >= proto::kLiteFormatLevel) return {};
-  return invalid("needs format level ", proto::kLiteFormatLevel, "; run mqadmin raiseFormatLevel --level ",
-                 proto::kLiteFormatLevel);
+  if (format_level < proto::kLiteFormatLevel && (options.enable_lmq || options.lmq_follows_level)) {
+    return invalid("needs format level ", proto::kLiteFormatLevel, "; run mqadmin raiseFormatLevel --level ",
+                   proto::kLiteFormatLevel);
+  }
+  if (options.HasLightQueues()) return {};
+  return invalid("needs enableLmq=true and enableMultiDispatch=true on all brokers");
 }
 
 }  // namespace
@@ -135,7 +137,7 @@ void TopicTable::AddSystemTopics() {
 }
 
 TopicRef TopicTable::Find(std::string_view topic) const {
-  if (topic.starts_with('%') && store::IsValidLmqName(topic) && deps_.options.Get()->enable_lmq) {
+  if (topic.starts_with('%') && store::IsValidLmqName(topic) && deps_.options.Get()->HasLightQueues()) {
     proto::TopicConfig lmq_topic;
     lmq_topic.topic_name = topic;
     lmq_topic.read_queue_nums = lmq_topic.write_queue_nums = 1;

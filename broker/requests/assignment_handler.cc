@@ -76,7 +76,8 @@ net::Response KeepAssignment(std::string why) {
 void AssignmentHandler::Query(net::ServerRequest request) {
   auto query = BodyOrReply<proto::QueryAssignmentRequestBody>(request);
   if (!query) return;
-  if (const auto options = deps_.options.Get(); options->enable_lmq && store::IsValidLmqName(query->topic)) {
+  if (const auto options = deps_.options.Get();
+      options->HasLightQueues() && store::IsValidLmqName(query->topic)) {
     // Light message queues are not registered with the NameServers.
     proto::TopicRouteData lmq_route;
     lmq_route.queue_datas.push_back(

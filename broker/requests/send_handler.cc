@@ -286,7 +286,7 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
                                  std::shared_ptr<const BrokerOptions> options) {
   const proto::TopicConfig* config = &topic->config;
   // A send to a light queue is rejected later with a clearer error, whatever its queue id.
-  const bool is_lmq = options->enable_lmq && IsLightQueue(header.topic);
+  const bool is_lmq = options->HasLightQueues() && IsLightQueue(header.topic);
   if (header.queue_id >= topic->advertised_queues_max && !is_lmq) {
     return Reject(request,
                   {ResponseCode::kInvalidParameter,
@@ -356,7 +356,7 @@ std::optional<PutRejection> SendHandler::Encode(PutMessage& message, const Heade
     if (auto rejection = EncodeBatch(message, pending, draft, new_queues)) return rejection;
   } else {
     if (!EncodeMessage(message, draft).ok()) return TooLongRejection(pending.options->max_message_size);
-    if (pending.options->enable_lmq) light_queues_.FindNew(message, new_queues);
+    if (pending.options->HasLightQueues()) light_queues_.FindNew(message, new_queues);
   }
   pending.due_ms = message.due_ms;
   pending.stored.bytes = std::ssize(draft.bytes);
@@ -478,7 +478,7 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Pendin
     if (auto rejection = RouteLiteTopic(single, pending.topic->config, deps_.put)) return rejection;
     if (system.lite_topic) entry.properties = lite_properties.emplace_back(single.properties);
     if (auto rejection = RunPutHooks(kBatchEntryHooks, single, deps_.put)) return rejection;
-    if (pending.options->enable_lmq) light_queues_.FindNew(single, new_queues);
+    if (pending.options->HasLightQueues()) light_queues_.FindNew(single, new_queues);
     draft.offsets_in_properties |= single.system.light_queues;
     // A light message queue can reference only an entire record, not a message inside an inner batch.
     if (FindProperty(entry.properties, property::kInnerMultiDispatch)) inner = false;

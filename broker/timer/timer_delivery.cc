@@ -73,7 +73,7 @@ Status TimerDelivery::CheckFreeSpace() {
   const auto options = deps_.service.options.Get();
   const auto space = deps_.service.env.files().Space(CommitLogDirectory(*options));
   if (!space.ok()) return {};
-  const uint64_t percent = space->total_bytes / 100;
+  const uint64_t percent = space->Last(options->disk_ratio_base_bytes).total_bytes / 100;
   const uint64_t reserve = percent * static_cast<uint64_t>(100 - options->disk_space_warning_level_ratio);
   const uint64_t for_reappend =
       3 * percent + static_cast<uint64_t>(options->mapped_file_size_commit_log) + kBatchBytesMax;

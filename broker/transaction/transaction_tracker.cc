@@ -362,8 +362,7 @@ void TransactionTracker::PublishScanStart() {
 // transaction holds it, until it would have expired or been deleted by force without an archive.
 WallTime TransactionTracker::SegmentHoldCutoff() const {
   const auto options = deps_.options.Get();
-  const auto stats = store_->stats();
-  const double used_percent = 100 * std::max(stats.disk_used_ratio, stats.root_disk_used_ratio);
+  const double used_percent = 100 * store_->stats().disk_limited_ratio;
   const bool forced =
       options->clean_file_forcibly_enable && used_percent > options->disk_space_clean_forcibly_ratio;
   if (options->tiered_store_url.empty() || forced) return WallTime::max();

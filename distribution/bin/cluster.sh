@@ -24,6 +24,8 @@
 #   --json             Print the status as JSON.
 #   --secure           With start or restart: turn on access control and TLS, with the keys and the super user
 #                      that mqadmin initSecurity creates in DIR/security. The cluster then stays secured.
+#   --format-level N   With the first start: 1 keeps the stores usable by Apache's broker. The default is 2,
+#                      which lite topics and tiered storage need, unless a broker has initialFormatLevel=1.
 #   --credentials FILE Query the members as this super user (default: DIR/security/recovery.credentials, then
 #                      admin.credentials there, then ORBITMQ_ACCESS_KEY and ORBITMQ_SECRET_KEY).
 #   --version          Print the version of the broker that this script starts.
@@ -55,7 +57,8 @@ orbitmq_home=$(dirname "$(dirname "$script")")
 start_timeout=60  # Seconds to wait for a member to become ready.
 query_timeout=5  # Seconds to wait for a response; capped at `start_timeout`.
 stop_timeout=15  # Seconds to wait for a member to exit; its own shutdown deadline is 10.
-json=0 secure=0 credentials=''
+json=0 secure=0 credentials='' format_level=''
+is_new_cluster=0  # 1 if this run has created `dir`.
 verb='' cluster='' dir='' source=''
 chosen=()   # The members named on the command line.
 members=()  # All members, NameServers first.
@@ -162,6 +165,11 @@ read_credentials() {
   credentials=$1
 }
 
+read_format_level() {
+  [[ "$1" =~ ^[12]$ ]] || usage_error "--format-level: '$1' is not 1 or 2"
+  format_level=$1
+}
+
 # parse_args ARGUMENT...
 parse_args() {
   local word
@@ -176,15 +184,17 @@ parse_args() {
       --version) exec "$orbitmq_home/bin/mqbroker" --version ;;
       --json) json=1 ;;
       --secure) secure=1 ;;
-      --dir | --timeout | --credentials)
+      --dir | --timeout | --credentials | --format-level)
         [ "$#" -gt 0 ] || usage_error "$word needs a value"
         [ "$word" = --dir ] && read_dir "$1"
         [ "$word" = --credentials ] && read_credentials "$1"
+        [ "$word" = --format-level ] && read_format_level "$1"
         [ "$word" = --timeout ] && start_timeout=$1 stop_timeout=$1
         shift
         ;;
       --dir=*) read_dir "${word#*=}" ;;
       --credentials=*) read_credentials "${word#*=}" ;;
+      --format-level=*) read_format_level "${word#*=}" ;;
       --timeout=*) start_timeout=${word#*=} stop_timeout=${word#*=} ;;
       -*) usage_error "unknown option '$word'" ;;
       *)
@@ -200,7 +210,10 @@ parse_args() {
   done
   case "$verb" in
     start | restart) ;;
-    status | stop | kill) [ "$secure" = 0 ] || usage_error "--secure applies only to start and restart" ;;
+    status | stop | kill)
+      [ "$secure" = 0 ] || usage_error "--secure applies only to start and restart"
+      [ -z "$format_level" ] || usage_error "--format-level applies only to the first start"
+      ;;
     '') usage_error "missing command" ;;
     *) usage_error "unknown command '$verb'" ;;
   esac
@@ -243,12 +256,15 @@ claim_dir() {
   if [ -s "$dir/cluster" ]; then
     read -r owner <"$dir/cluster" || true
     [ "$owner" = "$source" ] || fail "$dir belongs to cluster $owner, not $source; choose another --dir"
+    [ -z "$format_level" ] ||
+      log "warning: --format-level applies only to the first start; see mqadmin formatLevel"
     return 0
   fi
   [ -e "$dir/cluster" ] || [ -z "$(ls -A -I cluster.new "$dir" 2>/dev/null)" ] ||
     fail "$dir exists and was not created by cluster.sh; choose another --dir"
   mkdir -p "$dir" || fail "cannot create $dir; choose another --dir"
   write_atomically "$dir/cluster" < <(printf '%s\n' "$source") || fail "cannot write to $dir"
+  is_new_cluster=1
 }
 
 # options_file MEMBER: prints the path of its configuration file, which a NameServer may lack.
@@ -429,6 +445,7 @@ start() {
       "$(cluster_args); to run a second instance: --dir DIR"
   fi
   secure_members
+  choose_format_level
   choose_credentials
   trap 'clear_progress; kill_launched' EXIT
   trap 'exit 130' INT
@@ -455,8 +472,34 @@ start() {
     done
   fi
   trap - EXIT INT TERM HUP
+  raise_level_of_new_cluster
   clear_progress
   warn_if_disk_full
+}
+
+# choose_format_level: sets `format_level` to the level that this run gives the cluster. Only a run that
+# creates the working directory knows that the cluster is new, and not that a member has lost its data.
+choose_format_level() {
+  local member
+  [ "$is_new_cluster" = 1 ] || format_level=1
+  for member in "${members[@]}"; do
+    [ "$(option_of "$(options_file "$member")" initialFormatLevel)" != 1 ] || : "${format_level:=1}"
+  done
+  : "${format_level:=2}"
+}
+
+# raise_level_of_new_cluster: a standalone broker does that by itself.
+raise_level_of_new_cluster() {
+  local tool output='it needs all members, and mqadmin'
+  [ "$format_level" != 1 ] && [ "${members[0]}" != standalone ] || return 0
+  progress "raising the format level"
+  if [ "${#chosen[@]}" -eq "${#members[@]}" ] && tool=$(orbitmq_program mqadmin 2>/dev/null) &&
+    output=$(NAMESRV_ADDR=$(namesrv_addresses) "$tool" raiseFormatLevel --level "$format_level" --yes \
+      "${admin_options[@]}" 2>&1 >/dev/null); then
+    return 0
+  fi
+  log "warning: the format level was not raised (${output##*$'\n'}); lite topics need:" \
+    "$(admin_command) raiseFormatLevel --level $format_level -n '$(namesrv_addresses)'"
 }
 
 # await_others: waits for the brokers that were already running to register with the new NameServers.

@@ -214,6 +214,12 @@ command_of() {
   broker+=",advertisedPort=0,haAdvertisedPort=0,grpcServerPort=${grpc:-0}"
   ! exports_metrics "$1" ||
     broker+=",metricsPromExporterHost=$HOST,metricsPromExporterPort=$(member_file "$1" metrics-port)"
+  # The members share this machine's disk with other programs, as a standalone broker does.
+  if [ -z "$(option_of "$home/broker.conf" 'disk[A-Za-z]*Ratio[A-Za-z]*')" ]; then
+    broker+=",diskRatioBaseBytes=$((20 << 30))"
+    [ -n "$(option_of "$home/broker.conf" cleanFileForciblyEnable)" ] ||
+      broker+=",cleanFileForciblyEnable=false"
+  fi
   if runs_controller "$1"; then
     at+=",controllerDLegerPeers=$(controller_peers),controllerStorePath=$home/controller"
   elif is_replica "$1" && [ "${#controllers[@]}" -gt 0 ]; then
@@ -228,7 +234,8 @@ command_of() {
       ;;
     standalone)
       words=("$mqbroker" --standalone --console off --namesrv-port "$(member_file "$1" namesrv-port)")
-      words+=(-c "$home/broker.conf" --data-dir "$home/data" --set "$broker" --log "$home/log")
+      words+=(-c "$home/broker.conf" --data-dir "$home/data" --log "$home/log")
+      words+=(--set "$broker,initialFormatLevel=$format_level")
       ;;
     *)
       words=("$mqbroker" -c "$home/broker.conf" -n "$(namesrv_addresses)" --data-dir "$home/data")

@@ -3,7 +3,7 @@
 // verifies that every line arrived. The file is first sent at full speed to measure throughput, and then part
 // of it is resent at a fixed rate to measure latency.
 //
-//   orbitmq_quickstart --namesrv 127.0.0.1:9876 --file /var/lib/dpkg/status
+//   orbitmq_quickstart --namesrv 127.0.0.1:9876 --file README.md
 //
 // Exit codes: 0 if all lines arrived, 1 on an error or a missing or altered line, 2 on invalid usage.
 #include <unistd.h>

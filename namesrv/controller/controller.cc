@@ -69,7 +69,8 @@ class ControllerProcess final : public Controller {
                                                                 net::ServerSignerOf(host_.access))},
                                  *io_)),
         records_(env.log()),
-        supervisor_({env, *rpc_, options_, records_, consensus_, format_level_}),
+        supervisor_({env, *rpc_, options_, records_, consensus_, format_level_,
+                     !env.files().Exists(LevelPathOf(options, host_))}),
         tables_({env, host_.access.cluster_key, table_records_, records_, consensus_,
                  std::bind_front(&Supervisor::MasterLacksTable, &supervisor_)}),
         consensus_({env, *executor_, *rpc_, options.group, options.self_id, peers,
@@ -166,7 +167,8 @@ class ControllerProcess final : public Controller {
     const auto add = [this](const net::RequestKind& kind, auto& part, auto method,
                             net::Scheduling scheduling = net::Scheduling::kFair) {
       auto handle = [this, kind, &part, method](net::ServerRequest request) {
-        if (IsSentByServer(kind, request.command()) && !supervisor_.CheckLevelsOrReject(request)) return;
+        if (IsSentByServer(kind, request.command()) && !supervisor_.levels().CheckLevelsOrReject(request))
+          return;
         (part.*method)(std::move(request));
       };
       server_->Handle(kind, executor_.get(), std::move(handle), scheduling);

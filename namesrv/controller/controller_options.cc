@@ -84,7 +84,13 @@ const OptionTable<ControllerOptions>& ControllerOptionTable() {
        BoolOption<&C::notify_broker_role_changed>(
            "notifyBrokerRoleChanged", Reload::kYes,
            "Whether the controller notifies brokers of an election immediately. Otherwise brokers discover "
-           "the new master at their next poll.")},
+           "the new master at their next poll."),
+       IntOption<&C::new_cluster_brokers>("newClusterBrokers", {0, 1000}, Reload::kNo,
+                                          "The number of brokers in the cluster's first installation, or 0. "
+                                          "Once that many have registered, the "
+                                          "leader raises the format level to their initialFormatLevel, "
+                                          "provided that it and every broker have "
+                                          "started on an empty directory.")},
       kIgnoredControllerKeys, kRejectedControllerKeys);
   return table;
 }

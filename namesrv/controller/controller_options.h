@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
@@ -19,6 +20,7 @@ struct ControllerOptions {
   std::string store_path;
   bool elect_unclean_master = false;
   bool notify_broker_role_changed = true;
+  int32_t new_cluster_brokers = 0;
 };
 
 const OptionTable<ControllerOptions>& ControllerOptionTable();

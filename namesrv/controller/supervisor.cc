@@ -89,6 +89,7 @@ void Supervisor::Work() {
   CompleteElectionRequests();
   if (deps_.consensus.ready() && now >= next_scan_ && !RunElections()) {
     next_scan_ = now + RaftEngine::kTickEvery / 2;
+    if (levels_.RaiseIfClusterIsNew()) NotifyAll();
   }
   while (deps_.consensus.ready() && !changes_.empty()) {
     Change change = std::move(changes_.front());
@@ -223,6 +224,12 @@ void Supervisor::Notify(const GroupRecord& record, BrokerId id) {
   (void)deps_.rpc.Oneway(*at, std::move(notice));
 }
 
+void Supervisor::NotifyAll() {
+  for (const auto& [name, record] : deps_.records.all()) {
+    for (const auto& [id, replica] : record.replicas) Notify(record, id);
+  }
+}
+
 void Supervisor::EnqueueChange(Change change) {
   if (!CheckLeaderOrReject(change.request)) return;
   if (changes_.size() >= limits::kControllerRequestsMax) {
@@ -297,32 +304,7 @@ bool Supervisor::CheckLeaderOrReject(net::ServerRequest& request) {
 void Supervisor::PeerClosed(uint64_t connection) {
   heartbeats_.Advance(deps_.env.clock().Monotonic());
   heartbeats_.Closed(connection);
-  user_pollers_.erase(connection);
-}
-
-bool Supervisor::CheckLevelsOrReject(net::ServerRequest& request) {
-  const auto sender = HeaderOrReply<proto::SenderLevelsHeader>(request);
-  if (!sender) return false;
-  const FormatLevel& own = deps_.format_level;
-  if (sender->format_level_max < own.active()) {
-    // The reason stops the sender, so a stray controller must not give it.
-    ReplyError(request, ResponseCode::kControllerInvalidRequest,
-               StrCat("the controllers have format level ", own.active(),
-                      ", but this server supports at most level ", sender->format_level_max,
-                      "; install a newer release of OrbitMQ"),
-               deps_.consensus.leads() ? Reason::kReleaseTooOld : Reason::kNone);
-    return false;
-  }
-  if (sender->format_level > own.release().level_max) {
-    ReplyError(request, ResponseCode::kControllerInvalidRequest,
-               StrCat("the controller runs OrbitMQ ", own.release().name, ", which lacks format level ",
-                      sender->format_level, "; upgrade the controller"));
-    return false;
-  }
-  if (const net::Peer& peer = *request.peer();
-      request.command().code == proto::RequestCode::kPollClusterList && !peer.closed())
-    user_pollers_[peer.id()] = {peer.remote().host, sender->format_level_max, deps_.env.clock().Monotonic()};
-  return true;
+  levels_.PeerClosed(connection);
 }
 
 void Supervisor::Heartbeat(net::ServerRequest request) {
@@ -496,28 +478,13 @@ void Supervisor::RaiseFormatLevel(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::RaiseFormatLevelRequestHeader>(request);
   if (!header || !CheckLeaderOrReject(request)) return;
   if (header->level <= deps_.format_level.active()) return ReplyOk(request);
-  std::vector<std::string> obstacles = deps_.consensus.PeersWithout(header->level);
-  for (const auto& [name, record] : deps_.records.all()) {
-    const GroupHeartbeats heartbeats = heartbeats_.Of(record);
-    for (const auto& [id, replica] : record.replicas) {
-      const auto last = heartbeats.find(id);
-      const bool alive = last != heartbeats.end() && last->second.alive();
-      if (alive && last->second.state.format_level_max.value_or(kBaseFormatLevel) >= header->level) continue;
-      obstacles.push_back(StrCat("broker ", id, " of ", name, " at ", replica.address,
-                                 alive ? " is too old" : " is not alive"));
-    }
-  }
-  for (const auto& [connection, poller] : user_pollers_) {
-    const bool running = deps_.env.clock().Monotonic() - poller.seen_at < 3 * net::kTablePollHoldMax;
-    if (running && poller.format_level_max < header->level)
-      obstacles.push_back(StrCat("a NameServer or controller at ", poller.host, " is too old"));
-  }
-  if (!obstacles.empty()) {
+  if (const auto obstacles = levels_.ObstaclesTo(header->level); !obstacles.empty()) {
     return ReplyError(request, ResponseCode::kControllerInvalidRequest,
                       StrCat("the format level was not raised: ", Join(obstacles, "; ")));
   }
   const Status raised = deps_.format_level.Raise("the request", header->level);
   if (!raised.ok()) return ReplyBadRequest(request, raised);
+  NotifyAll();
   ReplyOk(request);
 }
 

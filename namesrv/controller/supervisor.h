@@ -11,6 +11,7 @@
 #include "common/metrics/exposition.h"
 #include "namesrv/controller/consensus.h"
 #include "namesrv/controller/group_rules.h"
+#include "namesrv/controller/level_guard.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::controller {
@@ -32,15 +33,18 @@ class Supervisor final {
     const GroupRecords& records;
     Consensus& consensus;
     FormatLevel& format_level;
+    bool started_empty;  // See LevelGuard.
   };
-  explicit Supervisor(Dependencies deps) : deps_(deps), heartbeats_(deps_.records) {}
+  explicit Supervisor(Dependencies deps)
+      : deps_(deps),
+        heartbeats_(deps_.records),
+        levels_({deps.env, deps.options, deps.records, heartbeats_, deps.consensus, deps.format_level,
+                 deps.started_empty}) {}
 
   // Must be called whenever the consensus has made progress.
   void Work();
   void PeerClosed(uint64_t connection);
-  // Call it for each request of another server. Rejects the request and returns false if either side is too
-  // old for the other's format level.
-  bool CheckLevelsOrReject(net::ServerRequest& request);
+  LevelGuard& levels() { return levels_; }
 
   void Heartbeat(net::ServerRequest request);
   void NextId(net::ServerRequest request);
@@ -51,7 +55,7 @@ class Supervisor final {
   void AlterSet(net::ServerRequest request);
   void ElectMaster(net::ServerRequest request);
   void CleanBrokers(net::ServerRequest request);
-  // The other controllers take the level from the next Raft message, and the brokers from their next poll.
+  // The other controllers take the level from the next Raft message. The brokers are told to poll for it.
   void RaiseFormatLevel(net::ServerRequest request);
 
   // Whether the group's master is Apache's, or lacks the cluster key that the table needs.
@@ -107,9 +111,11 @@ class Supervisor final {
   void CompleteElectionRequests();
   std::optional<net::Response> TryComplete(const ElectionRequest& pending, bool timed_out) const;
   void Notify(const GroupRecord& record, BrokerId id);
+  void NotifyAll();
 
   Dependencies deps_;
   Heartbeats heartbeats_;
+  LevelGuard levels_;
   std::deque<Change> changes_;
   std::map<std::string, Handover> handovers_;              // By group.
   std::map<std::string, HandoverSeries> handover_series_;  // By group.
@@ -121,13 +127,6 @@ class Supervisor final {
   };
   std::deque<DelayedNotification> delayed_notifications_;
   std::map<std::string, std::string> masterless_reasons_;  // The last logged reason, by group.
-  // A server that copies the users. This is how the controllers know of NameServers.
-  struct UserPoller {
-    std::string host;
-    int32_t format_level_max = kBaseFormatLevel;
-    MonoTime seen_at;
-  };
-  std::map<uint64_t, UserPoller> user_pollers_;  // By connection.
   MonoTime next_scan_;
   int64_t election_count_ = 0;
   std::map<std::string, int64_t> failover_counts_;  // Unplanned elections, by group.

@@ -47,7 +47,7 @@ BROKER_SUBJECTS = [
     ("Durability", "concepts/delivery-guarantees.md", "[fF]lush|PropCRC"),
     ("Retention and disk usage", "concepts/storage.md", "^disk|fileReserved|retention|deleteWhen|cleanFile"),
     ("Storage", "concepts/storage.md",
-     "[sS]torePath|^mappe|maxMessageSize|Index|HashSlot|QueryMax|waitTimeMillsInSendQueue"),
+     "[sS]torePath|^mappe|maxMessageSize|Index|HashSlot|QueryMax|waitTimeMillsInSendQueue|FormatLevel"),
 ]
 METRIC_SUBJECTS = [
     ("Versions", "build_|format_"), ("Tiered storage", "archive_"),

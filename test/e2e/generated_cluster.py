@@ -204,6 +204,8 @@ def cluster_is_healthy_and_rotates_its_secrets(sandbox):
         for server in servers:
             server.await_boot()
     admin.await_health(6)
+    # A new cluster raises its own format level.
+    admin.mqadmin("updateTopic", "-c", "DefaultCluster", "-t", "chat", "-a", "+message.type=LITE")
     assert [scrape(target)[0] for target in admin.targets()] == [200] * 9
     before = admin.contents()
     admin.rotate_secrets(deploy)

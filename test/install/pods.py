@@ -101,6 +101,8 @@ class Pod:
                 value = re.sub(r"\$\((\w+)\)", lambda match: values[match[1]], entry["value"])
             elif secret := entry["valueFrom"].get("secretKeyRef"):
                 value = contents(self._find("Secret", secret["name"]))[secret["key"]]
+            elif setting := entry["valueFrom"].get("configMapKeyRef"):
+                value = contents(self._find("ConfigMap", setting["name"]))[setting["key"]]
             else:
                 value = self._field(entry["valueFrom"]["fieldRef"])
             values[entry["name"]] = value

@@ -78,7 +78,7 @@ start_broker() {
     -subj /CN=localhost -addext subjectAltName=IP:127.0.0.1 || return 1
   settings+=",tls.server.certPath=$scratch/ca.pem,tls.server.keyPath=$scratch/key.pem"
   settings+=",messageDelayLevel=1s 1s 1s,transactionTimeOut=3000,transactionCheckInterval=500"
-  settings+=",traceTopicEnable=true,enableLmq=true,enableMultiDispatch=true"
+  settings+=",traceTopicEnable=true"
   exec 3< <(exec "$prefix/bin/mqbroker" --standalone --console=off --namesrv-port=0 --set "$settings" \
     --data-dir "$scratch/data")
   broker=$!

@@ -201,7 +201,7 @@ def a_partial_result_is_flagged(fixture):
 
 @case
 def doctor_finds_a_broker_without_light_queues(fixture):
-    fixture.launch_broker("broker-a", "slave", ",brokerId=1,brokerRole=SLAVE")
+    fixture.launch_broker("broker-a", "slave", ",brokerId=1,brokerRole=SLAVE,enableLmq=false")
     fixture.until(lambda: "cannot serve the lite topics of chat" in fixture.call("doctor").stdout)
 
 

@@ -40,7 +40,7 @@ TopicRef LiteAdmin::ParentOrReply(net::ServerRequest& request, const std::string
   if (parent == nullptr) {
     ReplyError(request, proto::ResponseCode::kTopicNotExist,
                StrCat("topic ", Printable(topic), " does not exist on this broker"));
-  } else if (!proto::IsLiteParent(parent->config) || !deps_.options.Get()->enable_lmq) {
+  } else if (!proto::IsLiteParent(parent->config) || !deps_.options.Get()->HasLightQueues()) {
     ReplyError(
         request, proto::ResponseCode::kInvalidParameter,
         StrCat("topic ", Printable(topic), " has no lite topics; they need message.type=LITE and enableLmq"));

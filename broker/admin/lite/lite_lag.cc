@@ -258,7 +258,7 @@ int64_t LiteLag::ReceivedBy(const std::string& parent) const {
 
 LiteLagSnapshot LiteLag::ListSubjects() const {
   LiteLagSnapshot subjects;
-  if (!deps_.options.Get()->enable_lmq) return subjects;
+  if (!deps_.options.Get()->HasLightQueues()) return subjects;
   for (const TopicRef& topic : deps_.topics.List()) {
     if (proto::IsLiteParent(topic->config)) subjects.parents[topic->config.topic_name] = {};
   }
@@ -276,7 +276,7 @@ void LiteLag::Poll() {
 }
 
 void LiteLag::WhenMeasured(Task then) {
-  if (!deps_.options.Get()->enable_lmq) return then();
+  if (!deps_.options.Get()->HasLightQueues()) return then();
   if (large_) {
     const LiteLagSnapshot subjects = ListSubjects();
     const auto known = snapshot();

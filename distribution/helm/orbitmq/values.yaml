@@ -25,6 +25,8 @@ broker:
     minInSyncReplicas: 2
     cleanFileForciblyEnable: false
     autoCreateTopicEnable: false
+    # If you may return to Apache's broker, set this before the installation.
+    # initialFormatLevel: 1
   # Further variables, as in a container. Use them for options that come from a Secret.
   env: []
   # Kubernetes does not allow changing these after the installation. An empty class selects the default.

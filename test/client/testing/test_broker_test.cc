@@ -18,6 +18,7 @@
 
 #include <gtest/gtest.h>
 
+#include "orbitmq/admin_client.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/testing.h"
 #include "test/common/temp_directory.h"
@@ -72,6 +73,18 @@ TEST_F(TestBrokerTest, Start_AcceptsMessagesAndCleansUp) {
   EXPECT_FALSE(Clean());
   broker.reset();
   EXPECT_TRUE(Clean());
+}
+
+TEST_F(TestBrokerTest, Start_WithTopics_HasTheNewestFormatLevelUnlessASettingKeepsTheFirst) {
+  const auto level_of = [](TestBrokerOptions options) {
+    options.topics = {{"T", 1}};
+    const TestBroker broker = TestBroker::Start(options).value();
+    AdminClientOptions admin;
+    admin.client.namesrv_addr = broker.namesrv_addr();
+    return AdminClient::Start(admin).value().BrokerVersions().value().begin()->second.format_level;
+  };
+  EXPECT_EQ(level_of({}), 2);
+  EXPECT_EQ(level_of({.settings = {{"initialFormatLevel", "1"}}}), 1);
 }
 
 TEST_F(TestBrokerTest, Start_SeveralAtATime_AreIndependent) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "common/base/limits.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
@@ -24,8 +25,7 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr int64_t kClockMillisMax = 5000;
-constexpr double kDiskWarning = 0.85;  // Above this, Apache and OrbitMQ brokers delete segments early.
-constexpr double kDiskError = 0.90;    // Above this, they reject messages.
+constexpr double kDiskError = 0.90;  // Above this, Apache and OrbitMQ brokers reject messages.
 
 using Table = std::map<std::string, std::string>;
 
@@ -141,6 +141,8 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
   for (const char* key : {"commitLogDiskRatio", "consumeQueueDiskRatio"}) {
     fullest = std::max(fullest, ParseDouble(Trim(ValueOf(broker.runtime, key))).value_or(0));
   }
+  // Only a broker that goes by free bytes reports this.
+  const double limited = ParseDouble(ValueOf(broker.runtime, "diskLimitedRatio")).value_or(fullest);
   if (const std::string failure = ValueOf(broker.runtime, "storeReadFailure"); !failure.empty()) {
     Error(findings, LocationOf(broker), Printable(failure, 512),
           "check the disk, and follow the manual's runbook for the alert OrbitMQMessageUnreadable");
@@ -150,9 +152,9 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
     const std::string rejection = ValueOf(broker.runtime, "storeWriteRejection");
     Error(findings, LocationOf(broker), StrCat("rejecting writes: ", Printable(rejection, 512)),
           RemedyOf(broker, ParseReason(ValueOf(broker.runtime, "storeWriteRejectionReason"))));
-  } else if (fullest >= kDiskError) {
+  } else if (limited >= kDiskError) {
     Error(findings, LocationOf(broker), StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%"), remedy);
-  } else if (fullest >= kDiskWarning) {
+  } else if (limited >= limits::kDiskFillingRatio) {
     Warning(findings, LocationOf(broker),
             StrCat("disk usage is ", JavaFixed(fullest * 100, 0), "%; ",
                    DeletesByForce(broker) ? "segments are deleted before they expire"

@@ -36,6 +36,14 @@ std::string AssetText(std::string_view name) {
   return std::string(asset->content);
 }
 
+// The number of brokers is written only once, so that adding a group changes no NameServer's file.
+std::string DefaultOptions(std::string_view file, const ClusterLayout& layout) {
+  if (file != kNameServerOptionsFile) return AssetText(file);
+  size_t brokers = 0;
+  for (const auto& [group, hosts] : layout.groups) brokers += hosts.size();
+  return AssetText(file) + RenderSetting("newClusterBrokers", StrCat(brokers));
+}
+
 int PortOffset(const std::string& group) { return (group.back() - 'a') * kPortsPerGroup; }
 
 int MetricsPort(const std::string& server) {
@@ -193,7 +201,7 @@ Status ProvideClusterFiles(Session& session, SecurityDirectory& directory, const
   for (const char* name : {kBrokerOptionsFile, kNameServerOptionsFile}) {
     // The defaults could shorten the retention time.
     if (status.ok()) status = directory.CheckNotLost(name, "deploy.sh");
-    if (status.ok() && !directory.Exists(name)) status = directory.Add(name, AssetText(name));
+    if (status.ok() && !directory.Exists(name)) status = directory.Add(name, DefaultOptions(name, layout));
   }
   for (const std::string& host : layout.hosts) {
     if (status.ok() && !layout.ServersOf(host).empty())

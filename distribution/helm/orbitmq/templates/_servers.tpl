@@ -131,6 +131,11 @@ spec:
       command: [mq{{ .component }}, --strict, -c, /etc/orbitmq/config/server.conf]
       env:
         {{- include "orbitmq.variables" . | nindent 8 }}
+        {{- if not $isBroker }}
+        - name: ORBITMQ_SET_NEW_CLUSTER_BROKERS
+          valueFrom:
+            configMapKeyRef: {name: "{{ .root.Release.Name }}-installation", key: newClusterBrokers}
+        {{- end }}
       ports:
         {{- if $isBroker }}
         - {name: broker, containerPort: 10911}

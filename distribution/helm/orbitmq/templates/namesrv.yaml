@@ -11,3 +11,17 @@
   "controllerDLegerGroup" "group1"
   "controllerDLegerPeers" (join ";" $peers)
   "controllerStorePath" "/var/lib/orbitmq/controller")) }}
+{{- $brokers := 0 }}
+{{- range .Values.groups }}
+  {{- $brokers = add $brokers (.replicas | default $.Values.broker.replicas) }}
+{{- end }}
+---
+{{- /* Outside the pod template, so that adding brokers does not restart the NameServers. */}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ printf "%s-installation" .Release.Name | quote }}
+  labels:
+    {{- include "orbitmq.labels" . | nindent 4 }}
+data:
+  newClusterBrokers: {{ $brokers | quote }}

@@ -246,12 +246,14 @@ struct BrokerStatusHeader {
   std::optional<int32_t> min_in_sync_replicas{};
   bool has_cluster_key = false;
   std::optional<int32_t> format_level_max{};  // From the SenderLevelsHeader.
+  // The broker's initialFormatLevel, if this process has started on an empty data directory.
+  std::optional<int32_t> initial_format_level{};
   ORBITMQ_FIELDS(BrokerStatusHeader, ORBITMQ_OPTIONAL(resigned_epoch), ORBITMQ_OPTIONAL(ineligible_reason),
                  ORBITMQ_OPTIONAL(possibly_behind), ORBITMQ_OPTIONAL(lost_power), ORBITMQ_OPTIONAL(log_begin),
                  ORBITMQ_OPTIONAL(lacks_below), ORBITMQ_OPTIONAL(retained_from),
                  ORBITMQ_OPTIONAL(master_contact_age_millis), ORBITMQ_OPTIONAL(activity),
                  ORBITMQ_OPTIONAL(min_in_sync_replicas), ORBITMQ_OPTIONAL(has_cluster_key),
-                 ORBITMQ_OPTIONAL(format_level_max))
+                 ORBITMQ_OPTIONAL(format_level_max), ORBITMQ_OPTIONAL(initial_format_level))
 };
 inline constexpr int64_t kMasterLost = INT32_MAX;
 // A value of `ineligible_reason` that the controller matches: the broker is shutting down and would not
