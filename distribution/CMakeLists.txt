@@ -20,3 +20,7 @@ foreach(pair IN ITEMS mqcluster:cluster.sh mqshutdown:mqshutdown)
   install(FILES "${PROJECT_BINARY_DIR}/package/${name}" DESTINATION "${CMAKE_INSTALL_BINDIR}"
     COMPONENT server)
 endforeach()
+
+# Only the container image has it, so it belongs to no install component.
+orbitmq_program(NAME orbitmq-entrypoint SRCS container/entrypoint.cc)
+add_dependencies(server orbitmq-entrypoint)

@@ -14,6 +14,8 @@ x-namesrv-environment: &namesrv-environment
   ORBITMQ_SET_ENABLE_CONTROLLER_IN_NAMESRV: "true"
   ORBITMQ_SET_CONTROLLER_DLEGER_GROUP: group1
   ORBITMQ_SET_CONTROLLER_DLEGER_PEERS: n0-namesrv-0:9878;n1-namesrv-1:9878;n2-namesrv-2:9878
+  # Raises the format level at the first start, unless a broker has ORBITMQ_SET_INITIAL_FORMAT_LEVEL=1.
+  ORBITMQ_SET_NEW_CLUSTER_BROKERS: "3"
 
 x-broker-environment: &broker-environment
   # Both mqbroker and mqadmin read this variable.

@@ -43,8 +43,9 @@ services:
   security:
     <<: *tool
     command: [mqadmin, initSecurity, --dir, /etc/orbitmq, -n, "namesrv-0:9876;namesrv-1:9876;namesrv-2:9876",
-              --host, "${ORBITMQ_HOST},namesrv-0,namesrv-1,namesrv-2,broker-0,broker-1,broker-2"]
-    volumes: ["security:/etc/orbitmq"]
+              --host, "${ORBITMQ_HOST},namesrv-0,namesrv-1,namesrv-2,broker-0,broker-1,broker-2",
+              --copy-ca, /var/lib/orbitmq]
+    volumes: ["security:/etc/orbitmq", "cluster-ca:/var/lib/orbitmq"]
 
   namesrv-0: *namesrv
   namesrv-1: *namesrv
@@ -65,18 +66,18 @@ services:
       security: {condition: service_completed_successfully}
       console-security: {condition: service_completed_successfully}
     volumes:
-      - {type: volume, source: security, target: /etc/orbitmq/ca.pem, read_only: true,
-         volume: {subpath: ca.pem, nocopy: true}}
-      - {type: volume, source: console-security, target: /etc/orbitmq/server.pem, read_only: true,
-         volume: {subpath: server.pem, nocopy: true}}
-      - {type: volume, source: console-security, target: /etc/orbitmq/server.key, read_only: true,
-         volume: {subpath: server.key, nocopy: true}}
+      - cluster-ca:/var/lib/orbitmq:ro
+      - console-security:/etc/orbitmq:ro
+      - /dev/null:/etc/orbitmq/ca.key:ro
     command: [mqadmin, console, --listen, "0.0.0.0:8443", --access-control, "true",
-              -n, "namesrv-0:9876;namesrv-1:9876;namesrv-2:9876", --tls-ca, /etc/orbitmq/ca.pem,
+              -n, "namesrv-0:9876;namesrv-1:9876;namesrv-2:9876", --tls-ca, /var/lib/orbitmq/ca.pem,
               --https-cert, /etc/orbitmq/server.pem, --https-key, /etc/orbitmq/server.key]
+    # On Podman, `up --wait` fails if a running service has a disabled check.
+    healthcheck: {test: [CMD, mqadmin, --version]}
     restart: unless-stopped
     ports: ["${ORBITMQ_HOST}:8443:8443"]
 
 volumes:
   security:
+  cluster-ca:
   console-security:

@@ -1,20 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-# One broker with a built-in NameServer. By default, only clients on this machine can reach it.
-#   ORBITMQ_HOST          the IP address of this machine that clients connect to
-#   ORBITMQ_BROKER_PORT   the port on which the broker is published
-#   ORBITMQ_GRPC_PORT     the port on which the gRPC endpoint is published
+# One broker with a built-in NameServer and the web console. Ports are published only on this machine.
+#   Clients on this machine      127.0.0.1:9876, or 127.0.0.1:8081 for gRPC
+#   Containers of this project   broker:9876, or broker:8081 for gRPC
+#   The console                  http://127.0.0.1:8080
+# These variables are optional:
+#   ORBITMQ_HOST                 an IP address of this machine, to serve other machines instead
+#   ORBITMQ_BROKER_PORT, ORBITMQ_GRPC_PORT, ORBITMQ_CONSOLE_PORT   other published ports
 name: orbitmq
 
 services:
   broker:
     image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
+    # The NameServer gives out externalAddress on port 19876, and the container's own address on 9876.
+    command: [--namesrv-external-port, "19876", --console, "0.0.0.0:8080", --console-allow-anonymous]
     environment:
-      ORBITMQ_SET_BROKER_IP1: ${ORBITMQ_HOST:-127.0.0.1}
-      ORBITMQ_SET_ADVERTISED_PORT: ${ORBITMQ_BROKER_PORT:-10911}
+      NAMESRV_ADDR: 127.0.0.1:9876  # For mqadmin in this container.
+      ORBITMQ_SET_EXTERNAL_ADDRESS: ${ORBITMQ_HOST:-127.0.0.1}:${ORBITMQ_BROKER_PORT:-10911}
     ports:
-      - ${ORBITMQ_HOST:-127.0.0.1}:9876:9876
+      - ${ORBITMQ_HOST:-127.0.0.1}:9876:19876
       - ${ORBITMQ_HOST:-127.0.0.1}:${ORBITMQ_BROKER_PORT:-10911}:10911
       - ${ORBITMQ_HOST:-127.0.0.1}:${ORBITMQ_GRPC_PORT:-8081}:8081
+      # The console has no login here, so it never follows ORBITMQ_HOST.
+      - 127.0.0.1:${ORBITMQ_CONSOLE_PORT:-8080}:8080
     volumes:
       - data:/var/lib/orbitmq
     read_only: true

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Builds the image orbitmq:VERSION from a context that pack.py wrote, as an archive for `docker load`. It
-# needs no container engine, and no emulator because the Dockerfile runs nothing.
+# needs no container engine, and no emulator because the Dockerfile then runs nothing.
 # usage: image.sh CONTEXT ARCHITECTURE VERSION ARCHIVE
 set -euo pipefail
 
@@ -16,6 +16,6 @@ trap 'rm -rf "$storage"' EXIT
 buildah --storage-driver vfs --root "$storage/root" --runroot "$storage/run" bud --quiet --isolation chroot \
   --format docker --platform "linux/$architecture" ${SOURCE_DATE_EPOCH:+--timestamp "$SOURCE_DATE_EPOCH"} \
   --label "org.opencontainers.image.version=$version" \
-  -f "$(realpath "$(dirname "${BASH_SOURCE[0]}")/../container/Dockerfile")" \
+  --build-arg FILES=packed -f "$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../Dockerfile")" \
   -t "docker-archive:$storage/image.tar:orbitmq:$version" "$context" >/dev/null
 mv "$storage/image.tar" "$archive"

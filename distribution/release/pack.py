@@ -24,8 +24,11 @@ import sbom
 ARCHITECTURES = {62: ("amd64", "x86_64-linux-gnu", "lib64/ld-linux-x86-64.so.2"),
                  183: ("arm64", "aarch64-linux-gnu", "lib/ld-linux-aarch64.so.1")}
 PROGRAMS = ("mqadmin", "mqbroker", "mqcontroller", "mqnamesrv", "mqperf", "mqstore")
+ENTRY_POINT = "orbitmq-entrypoint"
+PROGRAM_RUN_PATH = "$ORIGIN/../lib/orbitmq:$ORIGIN/../lib/orbitmq/runtime"
 # A process must have one C++ runtime, so these keep their names, and only the programs use the bundled copy.
 CXX_RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
 DOCUMENTS = "share/doc/OrbitMQ"
 # Header-only, static and embedded libraries, which the programs' ELF dependencies do not reveal.
 COMPILED_IN = {"libjs-chart.js", "libprotozero-dev", "rapidjson-dev"}
@@ -107,14 +110,14 @@ class Sysroot:
         shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
 
 
-def install(build, prefix):
-    for component in ("server", "tools", "client", "dev", "rocketmq"):
+def install(build, prefix, with_sdk):
+    for component in ("server", "tools", *(("client", "dev", "rocketmq") if with_sdk else ())):
         output = run("cmake", "--install", build, "--prefix", prefix, "--component", component, "--strip")
         if "Skipped (not built)" in output:
             sys.exit(f"error: first run: cmake --build {build} --target server tools sdk rocketmq")
-    if not (prefix / "lib/liborbitmq.so").exists():
+    if with_sdk and not (prefix / "lib/liborbitmq.so").exists():
         sys.exit(f"error: configure {build} with -DCMAKE_INSTALL_LIBDIR=lib")
-    for path in pathlib.Path(__file__).resolve().parent.parent.glob("container/compose*.yaml"):
+    for path in SOURCE.glob("distribution/container/compose*.yaml"):
         copy(path, prefix / "share/orbitmq/container" / path.name)
 
 
@@ -123,8 +126,7 @@ def bundle(prefix, sysroot):
 
     Returns their original names.
     """
-    run_paths = {prefix / "bin" / name: "$ORIGIN/../lib/orbitmq:$ORIGIN/../lib/orbitmq/runtime"
-                 for name in PROGRAMS}
+    run_paths = {prefix / "bin" / name: PROGRAM_RUN_PATH for name in PROGRAMS}
     run_paths.update({path: "$ORIGIN:$ORIGIN/orbitmq" for path in prefix.glob("lib/*.so*")
                       if not path.is_symlink()})
     # The test library's only dependencies are those of liborbitmq.
@@ -147,14 +149,16 @@ def bundle(prefix, sysroot):
     return sonames
 
 
-def write_image_context(prefix, sysroot, bundled, loader, context):
-    """Writes the programs, their libraries and glibc, as distribution/container/Dockerfile expects them."""
+def write_image_context(build, prefix, sysroot, bundled, loader, context):
+    """Writes the programs, their libraries and glibc, as the Dockerfile expects them."""
     shutil.rmtree(context, ignore_errors=True)
     root = context / "rootfs"
     for name in PROGRAMS:
         copy(prefix / "bin" / name, root / "usr/bin" / name)
+    copy(build / "bin" / ENTRY_POINT, root / "usr/bin" / ENTRY_POINT)
+    run("patchelf", "--set-rpath", PROGRAM_RUN_PATH, root / "usr/bin" / ENTRY_POINT)
     shutil.copytree(prefix / "lib/orbitmq", root / "usr/lib/orbitmq")
-    copy(prefix / DOCUMENTS / "LICENSE", root / "usr" / DOCUMENTS / "LICENSE")
+    copy(SOURCE / "LICENSE", root / "usr" / DOCUMENTS / "LICENSE")
     glibc = {name for path in [*root.glob("usr/bin/*"), *root.glob("usr/lib/**/*.so*")]
              for name in needed(path) if sysroot.owners.get(name) == "libc6"}
     for name in glibc - {os.path.basename(loader)}:
@@ -199,6 +203,8 @@ def sbom_components(build, sysroot, bundled):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--sysroot", type=pathlib.Path, default="/", help="the sysroot of a cross build")
+    parser.add_argument("--image-only", action="store_true",
+                        help="write only the image's build context, which needs no SDK")
     parser.add_argument("build", type=pathlib.Path, help="the build directory")
     parser.add_argument("output", type=pathlib.Path, help="the directory to write to")
     args = parser.parse_args()
@@ -213,7 +219,7 @@ def main():
     args.output.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=args.output) as scratch:
         prefix = pathlib.Path(scratch).resolve() / "prefix"
-        install(args.build, prefix)
+        install(args.build, prefix, with_sdk=not args.image_only)
         with open(prefix / "bin/mqbroker", "rb") as program:
             machine = int.from_bytes(program.read(20)[18:], "little")
         if machine not in ARCHITECTURES:
@@ -221,13 +227,16 @@ def main():
         architecture, triplet, loader = ARCHITECTURES[machine]
         sysroot = Sysroot(args.sysroot, architecture, triplet)
         bundled = bundle(prefix, sysroot)
+        context = args.output / f"image-{architecture}"
+        write_image_context(args.build, prefix, sysroot, bundled, loader, context)
+        if args.image_only:
+            return
         version = cache_value(args.build, "CMAKE_PROJECT_VERSION")
         name = f"orbitmq-{version}-linux-{architecture}"
         tarball = args.output / f"{name}.tar.gz"
         write_tarball(prefix, tarball, timestamp)
         components = sbom_components(args.build, sysroot, bundled)
         (args.output / f"{name}.cdx.json").write_text(sbom.document(version, timestamp, components))
-        write_image_context(prefix, sysroot, bundled, loader, args.output / f"image-{architecture}")
     print(tarball)
 
 

@@ -16,15 +16,15 @@ import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from generated_cluster import BIN, PROJECT, Workstation, scrape
-from harness import TIMEOUT, Sandbox, case, eventually, isolate, run_in_order, until, wire
-from harness.network import NETWORK, Host, Hub, execute, make_hub
+from generated_cluster import BIN, Workstation, scrape
+from harness import TIMEOUT, case, eventually, isolate, run_in_order, until, wire
+from harness.machines import MACHINE, MachineSandbox
+from harness.network import NETWORK, Hub, execute, make_hub
 from harness.sandbox import receive_all
 from journals import QUEUES, Journals, Scan, assert_none, lost, stop_senders
 from prometheus import unpack_prometheus
 
 CLIENT, WORK = (pathlib.Path(path).resolve() for path in sys.argv[2:4])
-MACHINE = PROJECT / "test/install/systemd_machine.sh"
 CLUSTER, TOPIC = ("-c", "DefaultCluster"), "orders"
 PORTS = {"namesrv": 9876, "broker-a": 10911, "broker-b": 10921}
 SSH = """#!/bin/sh
@@ -34,33 +34,6 @@ exec nsenter --all --target "$(cat "$HOME/${1#root@}.pid")" env -i PATH=/usr/sbi
 
 def unit_of(server):
     return "orbitmq-namesrv" if server == "namesrv" else f"orbitmq-broker@{server}"
-
-
-class MachineSandbox(Sandbox):
-    """Boots machines, each in a cgroup below that of this process."""
-
-    def __init__(self, workdir):
-        super().__init__(workdir, (None, None, CLIENT))
-        mount = execute("findmnt", "-nt", "cgroup2", "-o", "TARGET").split()[0]
-        own = re.search("^0::(.*)", pathlib.Path("/proc/self/cgroup").read_text(), re.M)[1]
-        self.cgroup = pathlib.Path(f"{mount}{own}/orbitmq-test-{os.getpid()}")
-        self.cgroup.mkdir()
-
-    def boot(self, number):
-        """Returns the machine's host name."""
-        host = Host(self, 10 + number)
-        (self.cgroup / host.address).mkdir()
-        parent = self.start(*host.inside(MACHINE), "boot", f"{self.workdir}/packages:{WORK}/debian",
-                            f"{self.workdir}/{host.address}", self.cgroup / host.address)
-        parent.wait_for("booting")
-        pid = pathlib.Path(f"/proc/{parent.pid}/task/{parent.pid}/children").read_text()
-        pathlib.Path(self.workdir, f"mq{number}.pid").write_text(pid.strip())
-        return f"mq{number}"
-
-    def close(self):
-        super().close()
-        for directory, _, _ in os.walk(self.cgroup, topdown=False):
-            eventually(lambda: os.rmdir(directory))
 
 
 class Cluster(Workstation):
@@ -77,7 +50,10 @@ class Cluster(Workstation):
         names.parent.mkdir()
         names.write_text("".join(f"{NETWORK}.{10 + number} mq{number}\n" for number in range(1, 5)))
         execute("mount", "--bind", names, "/etc/hosts")
-        self.hosts = [sandbox.boot(number) for number in range(1, 5)]
+        self.hosts = [f"mq{number}" for number in range(1, 5)]
+        for number, host in enumerate(self.hosts, 11):
+            machine = sandbox.boot(number, self.home / "packages", WORK / "debian")
+            (self.home / f"{host}.pid").write_text(machine.pid)
         for host in self.hosts:
             eventually(lambda: self.on(host, "systemctl is-active multi-user.target"), interval=0.5)
             self.on(host, "/postinst configure")
@@ -280,4 +256,5 @@ if __name__ == "__main__":
     unpack_prometheus(WORK / "prometheus")
     isolate("--net", "--mount", scratch=True)
     make_hub()
-    sys.exit(run_in_order(lambda sandbox: [Cluster(sandbox)], MachineSandbox))
+    sys.exit(run_in_order(lambda sandbox: [Cluster(sandbox)],
+                          lambda workdir: MachineSandbox(workdir, (None, None, CLIENT))))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs containers from an image's root file system, without a container engine.
+"""Runs the chart's containers from an image's root file system, without a kubelet.
 
 The caller must be root in private network and mount namespaces. Its network plays the host: it has a bridge,
 a DNS server, and TCP forwarders for the published ports.
@@ -126,7 +126,6 @@ class Image:
         run(*self.buildah, "pull", f"docker-archive:{archive}")
         self.config = json.loads(run(*self.buildah, "inspect", self.tag))["Docker"]["config"]
         self.environment = dict(entry.split("=", 1) for entry in self.config["Env"])
-        self.health_check = self.config["Healthcheck"]["Test"][1:]
         self.container = run(*self.buildah, "from", "--pull-never", self.tag).strip()
         self.root = pathlib.Path(run(*self.buildah, "mount", self.container).strip())
         # An engine creates these mount points.
@@ -216,13 +215,12 @@ class PublishedPort:
 @dataclasses.dataclass
 class Spec:
     dns_name: str
-    command: list  # Empty for the image's default.
+    command: list
     environment: dict
     directory: pathlib.Path  # For the log and the files that an engine generates.
     mounts: list  # (directory or file, mount point, "ro" or "rw")
     user: str
     stop_seconds: int
-    ports: list = ()  # (host address, host port, container port)
     resolver_options: str = ""
     hosts: str = ""  # The contents of /etc/hosts.
 
@@ -233,7 +231,7 @@ class Container:
     def __init__(self, image, network, spec):
         self.image, self.network, self.spec = image, network, spec
         self.log = spec.directory / "log"
-        self.process, self.address, self._ports = None, None, []
+        self.process, self.address = None, None
 
     def _in_root(self, command):
         environment = self.image.environment | self.spec.environment
@@ -261,10 +259,8 @@ class Container:
             self.process = subprocess.Popen(
                 [*enter, "unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", SETUP, "sh",
                  self.image.root, *itertools.chain(*mounts), "--",
-                 *self._in_root(spec.command or self.image.config["Cmd"])],
+                 *self._in_root(spec.command)],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self._ports = [PublishedPort((host, outer), (self.address, inner))
-                       for host, outer, inner in spec.ports]
 
     def pid(self):
         assert self.process.poll() is None, f"{self.spec.dns_name} exited with {self.process.returncode}"
@@ -274,10 +270,6 @@ class Container:
     def exec_command(self, command):
         """Returns the command line that runs `command` in the container."""
         return ["nsenter", "-t", str(self.pid()), "--net", "--mount", "--pid", *self._in_root(command)]
-
-    def healthy(self):
-        command = self.exec_command(self.image.health_check)
-        return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
     def stop(self):
         os.kill(self.pid(), signal.SIGTERM)
@@ -289,5 +281,3 @@ class Container:
             os.kill(self.pid(), signal.SIGKILL)
         self.process.wait()
         self.network.names.pop(self.spec.dns_name, None)
-        while self._ports:
-            self._ports.pop().close()

@@ -81,6 +81,11 @@ class Client:
         self.admin("produce", "-t", "orders", input="\n".join(lines) + "\n")
         self.sent.update(lines)
 
+    def send_to_lite_topic(self):
+        """A new installation needs no preparation for this."""
+        self.admin("updateTopic", "-c", "DefaultCluster", "-t", "chat", "-a", "+message.type=LITE")
+        self.admin("produce", "-t", "chat", "-l", "first", input="hello\n")
+
     @contextlib.contextmanager
     def sending(self):
         """Sends continuously during the block. Every send must succeed."""
@@ -301,15 +306,17 @@ def image_serves_on_a_mapped_port(fixture):
     server = subprocess.Popen(
         [*enter, "unshare", "--pid", "--fork", "--kill-child", "--mount-proc", *image.buildah, "run",
          "--isolation", "chroot", "--env", f"ORBITMQ_SET_BROKER_IP1={HOST}", "--env",
-         "ORBITMQ_SET_ADVERTISED_PORT=30911", image.container, "--", *image.config["Cmd"]],
+         "ORBITMQ_SET_ADVERTISED_PORT=30911", image.container, "--", *image.config["Entrypoint"],
+         "--namesrv-port", "9877"],
         stdin=subprocess.DEVNULL)
-    ports = [PublishedPort((HOST, 30876), (address, 9876)), PublishedPort((HOST, 30911), (address, 10911))]
+    ports = [PublishedPort((HOST, 30876), (address, 9877)), PublishedPort((HOST, 30911), (address, 10911))]
     try:
         until(lambda: server.poll() is not None or fetch(f"{address}:5557/readyz"), WAIT_SECONDS,
               "the broker is ready")
         client = Client(fixture.mqadmin(f"{HOST}:30876"))
         client.send()
         client.check_nothing_lost()
+        assert "broker-a" in client.admin("clusterList"), "the broker's name must not be the host name"
         # The console listens only on the container's loopback address.
         connect = [*enter, "bash", "-c", ": </dev/tcp/127.0.0.1/8080"]
         until(lambda: subprocess.run(connect, check=False).returncode == 0, WAIT_SECONDS,
@@ -331,7 +338,7 @@ def check_schema(schema, document):
 def files_match_their_schemas(fixture):
     schema = fixture.schema("check_jsonschema", "builtin_schemas/vendor/compose-spec.json")
     for name in ("compose.yaml", "compose.replicas.yaml", "compose.secured.yaml"):
-        check_schema(schema, read_compose(name, {"ORBITMQ_HOST": HOST}))
+        check_schema(schema, read_compose(name))
     groups = {"v1": "core.v1", "apps/v1": "apps.v1", "policy/v1": "policy.v1", "batch/v1": "batch.v1",
               "networking.k8s.io/v1": "networking.v1"}
     documents = [*chart.render().values(), *chart.render(chart.CUSTOMIZED).values()]
@@ -343,86 +350,8 @@ def files_match_their_schemas(fixture):
             check_schema({"$defs": schema["$defs"], "$ref": kind}, document)
 
 
-def read_compose(name, variables):
-    def substitute(match):
-        return variables[match[1]] if match[2] is None else variables.get(match[1], match[2])
-
-    def interpolate(node):
-        if isinstance(node, dict):
-            return {key: interpolate(value) for key, value in node.items()}
-        if isinstance(node, list):
-            return [interpolate(value) for value in node]
-        return re.sub(r"\$\{(\w+)(?::-(.*?)|:\?.*?)?\}", substitute, node) if isinstance(node, str) else node
-
-    return interpolate(yaml.safe_load((DISTRIBUTION / "container" / name).read_text()))
-
-
-def merge_compose(base, override):
-    """Merges two files as Compose does, for the keys that OrbitMQ's files use."""
-    merged = base | override
-    for key in base.keys() & override.keys():
-        if isinstance(base[key], dict):
-            merged[key] = merge_compose(base[key], override[key])
-        elif key == "volumes":
-            merged[key] = base[key] + override[key]
-    return merged
-
-
-def compose_specs(fixture, project):
-    home = fixture.scratch / project["name"]
-
-    def mount(entry):
-        if isinstance(entry, dict):
-            source = home / "volumes" / entry["source"] / entry["volume"]["subpath"]
-            return source, entry["target"], "ro" if entry.get("read_only") else "rw"
-        volume, mount_point, mode = f"{entry}:rw".split(":")[:3]
-        if volume.startswith("/"):
-            return pathlib.Path(volume), mount_point, mode
-        assert volume in project["volumes"]
-        directory, in_image = home / "volumes" / volume, (fixture.image.root / mount_point[1:]).stat()
-        directory.mkdir(parents=True, exist_ok=True)
-        os.chown(directory, in_image.st_uid, in_image.st_gid)
-        return directory, mount_point, mode
-
-    for name, service in project["services"].items():
-        assert service["image"] == fixture.image.tag
-        ports = [entry.split(":") for entry in service.get("ports", [])]
-        yield Spec(dns_name=name, command=service.get("command", []), environment=service["environment"],
-                   directory=home / name, mounts=[mount(entry) for entry in service["volumes"]],
-                   user=fixture.image.config["User"],
-                   stop_seconds=int(service.get("stop_grace_period", "10s").removesuffix("s")),
-                   ports=[(host, int(outer), int(inner)) for host, outer, inner in ports])
-
-
-@case
-def compose_broker_keeps_messages_across_a_restart(fixture):
-    specs = compose_specs(fixture, read_compose("compose.yaml", {"ORBITMQ_BROKER_PORT": "20911"}))
-    with fixture.running(specs) as (broker,):
-        until(broker.healthy, WAIT_SECONDS, "the health check passes")
-        client = Client(fixture.mqadmin("127.0.0.1:9876"))
-        assert "broker-a" in client.admin("clusterList"), "the broker's name must not be the host name"
-        client.send()
-        broker.stop()
-        broker.start()
-        until(broker.healthy, WAIT_SECONDS, "the health check passes")
-        client.check_nothing_lost()
-
-
-@case
-def compose_replicas_survive_a_crash_of_the_master(fixture):
-    project = read_compose("compose.replicas.yaml", {"ORBITMQ_HOST": HOST})
-    with fixture.running(compose_specs(fixture, project)) as services:
-        for service in services:
-            until(service.healthy, WAIT_SECONDS, "the health check passes")
-        client = Client(fixture.mqadmin(f"{HOST}:9876;{HOST}:9886;{HOST}:9896"))
-        # The controllers' ports are not published.
-        inside = Client(services[0].exec_command(["mqadmin", "-n", "127.0.0.1:9876"]))
-        address = inside.master(in_sync=3)
-        client.send()
-        next(service for service in services if address == "%s:%d" % service.spec.ports[0][:2]).kill()
-        until(lambda: inside.master(in_sync=2) != address, WAIT_SECONDS, "there is a new master")
-        client.send()
-        client.check_nothing_lost()
+def read_compose(name):
+    return yaml.safe_load((DISTRIBUTION / "container" / name).read_text())
 
 
 def visible_files(container, volume):
@@ -430,34 +359,6 @@ def visible_files(container, volume):
     paths = pathlib.Path(f"/proc/{container.pid()}/root/etc").rglob("*")
     visible = {path.read_bytes() for path in paths if path.is_file()}
     return {path.name for path in volume.iterdir() if path.read_bytes() in visible}
-
-
-@case
-def compose_secured_serves_only_its_users(fixture):
-    project = merge_compose(*(read_compose(f"compose.{name}.yaml", {"ORBITMQ_HOST": HOST})
-                              for name in ("replicas", "secured")))
-    specs = {spec.dns_name: spec for spec in compose_specs(fixture, project)}
-    setups = [specs.pop(name) for name in ("security", "console-security")]
-    for setup in 2 * setups:  # Every `up` runs them.
-        with fixture.running([setup]) as (container,):
-            assert container.process.wait(WAIT_SECONDS) == 0
-    security, https = (setup.mounts[0][0] for setup in setups)
-    ca, credentials = security / "ca.pem", security / "admin.credentials"
-    with fixture.running(specs.values()) as (*servers, console):
-        for server in servers:
-            until(server.healthy, WAIT_SECONDS, "the health check passes", interval=0.5)
-            assert fetch(f"{server.address}:5557/metrics")
-            assert visible_files(server, security) == set(os.listdir(security)) - {"ca.key"}
-        Client(servers[-1].exec_command(["mqadmin", "--context", "secure"])).master(in_sync=3)
-        mqadmin = fixture.mqadmin(f"{HOST}:9876")
-        client = Client([*mqadmin, "--tls-ca", ca, "--credentials", credentials])
-        client.send()
-        client.check_nothing_lost()
-        expect_failure("may require TLS", *mqadmin, "clusterList")
-        expect_failure("credentials", *mqadmin, "--tls-ca", ca, "topicStatus", "-t", "orders")
-        check_console_login(HOST, https / "ca.pem", credentials.read_text().rpartition("=")[2].strip())
-        assert visible_files(console, security) == {"ca.pem"}
-        assert visible_files(console, https) == {"server.pem", "server.key"}
 
 
 @case
@@ -471,10 +372,9 @@ def production_settings_are_equal(_):
     assert in_chart == wanted, in_chart
     variables = {"ORBITMQ_SET_" + re.sub(r"(?<=[a-z])(?=[A-Z])", "_", key).upper(): value
                  for key, value in wanted.items()}
-    project = merge_compose(*(read_compose(f"compose.{name}.yaml", {"ORBITMQ_HOST": HOST})
-                              for name in ("replicas", "secured")))
-    for number in range(3):
-        environment = project["services"][f"broker-{number}"]["environment"]
+    replicas, secured = (read_compose(f"compose.{name}.yaml")["services"] for name in ("replicas", "secured"))
+    for broker in ("broker-0", "broker-1", "broker-2"):
+        environment = replicas[broker]["environment"] | secured[broker]["environment"]
         assert {name: environment.get(name) for name in variables} == variables, environment
 
 
@@ -495,7 +395,7 @@ def chart_rejects_bad_values(_):
 def chart_keeps_groups_and_secrets_apart(_):
     one, two = chart.render(), chart.render({"groups": [{"name": "broker-a"}, {"name": "broker-b"}]})
     changed = [key for key in one if key[0] != "Secret" and one[key] != two[key]]
-    assert changed == [("ConfigMap", "orbitmq-prometheus")], changed
+    assert sorted(changed) == [("ConfigMap", f"orbitmq-{name}") for name in ("installation", "prometheus")]
     public = json.dumps([document for (kind, _), document in one.items() if kind != "Secret"])
     assert not any(secret in public for secret in contents(one["Secret", "orbitmq-auth"]).values())
 
@@ -551,6 +451,7 @@ def chart_master_pod_is_replaced_without_a_failed_send(fixture):
         brokers, hook = running[:3], pods[0].hook
         client = Client(running[3].exec_command(["mqadmin"]))
         client.admin("updateUser", "-c", "DefaultCluster", "-u", "admin", "-p", "changed-password")
+        client.send_to_lite_topic()
         check_console_login(running[6].address, None, "changed-password")
         assert visible_files(running[6], pods[0].directory / "tls/..data") == {"ca.crt"}
         address = client.master(in_sync=3)

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Machines with a real systemd, for test/e2e/systemd_cluster.py. Requires root and a writable cgroup2 tree.
-# usage: systemd_machine.sh image ROOT               creates a minimal Debian with systemd, unless it exists
+# Machines with a real systemd, for test/harness/machines.py. Requires root and a writable cgroup2 tree.
+# usage: systemd_machine.sh image ROOT [SUITE [PACKAGE...]]
+#                                                    creates a minimal Debian with systemd, unless it exists
+#        systemd_machine.sh base ROOT                the same without systemd, as a container's base image
 #        systemd_machine.sh install DIR BIN_DIR      puts the files of the packages into DIR
 #        systemd_machine.sh boot LAYERS DIR CGROUP   boots the overlay LAYERS, with its changes in DIR
 set -euo pipefail
@@ -9,12 +11,16 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=test/install/debian_root.sh
 . "$here/debian_root.sh"
 
+# create_image ROOT SUITE [PACKAGE...]
 create_image() {
   local root=$1
   [ ! -e "$root/complete" ] || return 0
   rm -rf --one-file-system "$root"
-  empty_debian "$root"
-  inside "$root" sh -c 'apt-get -q update && apt-get -qy --no-install-recommends install systemd dbus'
+  empty_debian "$root" "$2"
+  if [ "$#" -gt 2 ]; then
+    inside "$root" apt-get -q update
+    inside "$root" env DEBIAN_FRONTEND=noninteractive apt-get -qy --no-install-recommends install "${@:3}"
+  fi
   touch "$root/complete"
 }
 
@@ -52,7 +58,8 @@ start_systemd() {
 }
 
 case $1 in
-  image) create_image "$2" ;;
+  image) create_image "$2" "${3-}" systemd dbus "${@:4}" ;;
+  base) create_image "$2" "" ;;
   install) install_files "$2" "$3" ;;
   boot)
     echo $$ >"$4/cgroup.procs"

@@ -3,7 +3,7 @@ orbitmq_script_test(NAME stable_baseline LABEL lint PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/baseline_test.py")
 orbitmq_script_test(NAME stable_names LABEL lint PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/names_test.py")
-orbitmq_script_test(NAME stable_mqadmin_json LABEL e2e OWN_NETWORK
+orbitmq_script_test(NAME stable_mqadmin_json LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_json_test.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker e2e_client)
 

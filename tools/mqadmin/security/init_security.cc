@@ -42,6 +42,15 @@ void PrintNextSteps(Output& out, const SecurityDirectory& directory, std::string
       "Secured servers give their metrics only to loopback and to the addresses of --prometheus.\n"));
 }
 
+Status CopyCaCertificate(Session& session, const SecurityDirectory& from) {
+  if (!session.args().Has("copy-ca")) return {};
+  const auto path = AbsoluteDirectory(session, "copy-ca");
+  if (!path.ok()) return path.status();
+  SecurityDirectory to(session.env().files(), *path);
+  const Status read = to.Update("ca.pem", from.Read("ca.pem"));
+  return read.ok() ? to.Save(session, SecurityDirectory::Report::kTextOnly) : read;
+}
+
 Status InitSecurity(Session& session) {
   const auto path = AbsoluteDirectory(session);
   if (!path.ok()) return path.status();
@@ -54,6 +63,7 @@ Status InitSecurity(Session& session) {
   const auto connection_options =
       SaveWithContext(session, directory, Endpoint{hosts->front(), kDefaultNameServerPort}.ToString());
   if (!connection_options.ok()) return connection_options.status();
+  if (Status copied = CopyCaCertificate(session, directory); !copied.ok()) return copied;
   if (!session.dry_run()) PrintNextSteps(session.out(), directory, *connection_options);
   return {};
 }
@@ -67,6 +77,8 @@ constexpr CliOption kInitSecurity[] = {
      "are always included"},
     kSuperUserOption,
     kPrometheusOption,
+    {"", "copy-ca", ValueKind::kPath, Need::kOptional,
+     "also copy ca.pem to this directory, for clients that must not see the other files"},
     {"", "no-context", ValueKind::kFlag, Need::kOptional,
      "do not create the context, which is otherwise named by --context (default: secure) and uses the "
      "NameServers of -n (default: port 9876 of the first host)"}};

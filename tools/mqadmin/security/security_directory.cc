@@ -58,8 +58,8 @@ Status SecurityDirectory::CheckNotLost(std::string_view name, std::string_view d
                  dependent, " too")};
 }
 
-Status SecurityDirectory::Save(Session& session) const {
-  session.out().JsonField("dir", path_);
+Status SecurityDirectory::Save(Session& session, Report report) const {
+  if (report == Report::kTextAndJson) session.out().JsonField("dir", path_);
   // A full disk must not separate a private key from its certificate.
   for (const NewFile& file : added_) {
     if (Status written = session.dry_run() ? Status() : WriteTemporary(file); !written.ok()) return written;
@@ -78,7 +78,7 @@ Status SecurityDirectory::Save(Session& session) const {
     if (file.name.starts_with("hosts/")) continue;  // The commands summarize these by host.
     session.out().Message(StrCat(replaces ? "replaced " : "created ", path));
   }
-  session.out().JsonField("created", Json::ArrayOf(created));
+  if (report == Report::kTextAndJson) session.out().JsonField("created", Json::ArrayOf(created));
   if (added_.empty()) session.out().Message(StrCat(path_, " already has all files"));
   return {};
 }
@@ -104,11 +104,12 @@ Status AsLocalFailure(const Status& status) {
   return {StatusCode::kFailedPrecondition, status.text()};
 }
 
-Result<std::string> AbsoluteDirectory(Session& session) {
-  std::string path = session.args().Text("dir");
+Result<std::string> AbsoluteDirectory(Session& session, std::string_view option) {
+  std::string path = session.args().Text(option);
   if (!path.empty() && !path.starts_with('/')) {
     if (session.process().working_directory.empty())
-      return UsageError("cannot determine the working directory; give --dir an absolute path");
+      return UsageError(
+          StrCat("cannot determine the working directory; give --", option, " an absolute path"));
     path = StrCat(session.process().working_directory, "/", path);
   }
   std::string normalized;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -38,7 +39,8 @@ class SecurityDirectory final {
 
   // The files appear complete, and in the order in which they were added, so that the next run can finish an
   // interrupted one. A new file is private, and a replaced one keeps its permissions. Honours --dry-run.
-  Status Save(Session& session) const;
+  enum class Report : uint8_t { kTextAndJson, kTextOnly };
+  Status Save(Session& session, Report report = Report::kTextAndJson) const;
 
  private:
   struct NewFile {
@@ -58,7 +60,7 @@ std::string HostFile(std::string_view host, std::string_view name);
 // Turns a denial by the file system into a plain failure, because that exit code is reserved for servers.
 Status AsLocalFailure(const Status& status);
 
-// The option --dir as an absolute path, because the configuration and the context must work from anywhere.
-Result<std::string> AbsoluteDirectory(Session& session);
+// A directory option as an absolute path, because the configuration and the context must work from anywhere.
+Result<std::string> AbsoluteDirectory(Session& session, std::string_view option = "dir");
 
 }  // namespace orbitmq::tools

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+# Builds the image from source. It has the servers and tools, and no shell:
+#   docker build -t orbitmq:0.2.0 .
+# distribution/release/image.sh sets FILES=packed, which takes finished files from the build context instead.
+ARG BASE_IMAGE=docker.io/library/debian:12
+ARG FILES=compiled
+
+FROM ${BASE_IMAGE} AS build
+WORKDIR /src
+# A layer of its own, so that a change to the sources does not install the packages again.
+COPY cmake/deps.sh cmake/progress.sh cmake/
+RUN ["bash", "-c", ". cmake/deps.sh && orbitmq_install_packages tarball"]
+COPY . .
+ENV CCACHE_DISABLE=1
+RUN cmake --preset release && cmake --build build/release --target server tools && \
+    distribution/release/pack.py --image-only build/release build/dist && mv build/dist/image-* /image && \
+    rm -rf build
+
+FROM scratch AS compiled
+COPY --from=build /image/ /
+
+FROM scratch AS packed
+COPY . /
+
+FROM ${FILES} AS files
+
+FROM scratch
+LABEL org.opencontainers.image.title="OrbitMQ"
+COPY --from=files /rootfs/ /
+COPY --from=files --chown=10001:10001 /state/ /var/lib/
+# A new volume gets the owner of its mount point, and compose.secured.yaml writes to one at /etc/orbitmq.
+COPY --from=files --chown=10001:10001 /state/ /etc/
+
+# Every kind of server has its metrics and probes on the same port, so that one health check fits all.
+ENV PATH=/usr/bin \
+    ORBITMQ_SET_METRICS_EXPORTER_TYPE=PROM \
+    ORBITMQ_SET_METRICS_PROM_EXPORTER_PORT=5557
+# The id is numeric so that Kubernetes can verify runAsNonRoot.
+USER 10001:10001
+# By default, the servers keep their data under the working directory.
+WORKDIR /var/lib/orbitmq
+VOLUME /var/lib/orbitmq
+EXPOSE 5557 8081 9876 9878 10911 10912
+HEALTHCHECK --interval=10s --start-period=5m CMD ["mqadmin", "health", "--ready", "127.0.0.1:5557"]
+# Runs a standalone broker with any flags that follow the image's name, or the program that is named there.
+ENTRYPOINT ["orbitmq-entrypoint"]
