@@ -59,8 +59,8 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 set(CMAKE_UNITY_BUILD OFF)
 
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
-include(OrbitmqModule)
 include(OrbitmqDependencies)
+include(OrbitmqModule)
 include(OrbitmqSdk)
 
 # In dependency order; a module may only depend on those above it (test/lint checks the includes).

@@ -2,23 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds OrbitMQ and sends messages from a producer through a broker to a consumer group:
 #   ./quickstart.sh [FILE | --demo]
-# Installs missing packages (Debian 12 or 13; needs root), builds, and starts a standalone server on free
-# loopback ports. It then sends each line of FILE (default: this machine's dpkg status file) as a message,
+# Installs missing packages where apt exists (as root), builds, and starts a standalone server on free
+# loopback ports. It then sends each line of FILE (default: the text of the manual) as a message,
 # verifies that every line arrived, and stops the server.
 # With --demo, it instead serves the web console with sample traffic until you press Ctrl-C.
 set -euo pipefail
 
-file=${1-/var/lib/dpkg/status}
+file=${1-}
 demo=
 case "$file" in
   -h | --help)
     sed -n '3,8s/^# \{0,1\}//p' "${BASH_SOURCE[0]}"
     exit 0
     ;;
-  --demo)
-    demo=yes
-    file=${BASH_SOURCE[0]} # Any file passes the checks below.
-    ;;
+  --demo) demo=yes ;;
   -*)
     echo "error: unknown option '$file'; usage: ./quickstart.sh [FILE | --demo]" >&2
     exit 2
@@ -31,11 +28,13 @@ fail() {
 }
 
 [ "$#" -le 1 ] || fail "expected at most one argument, got $#; usage: ./quickstart.sh [FILE | --demo]"
-[ -e "$file" ] || fail "'$file' does not exist; usage: ./quickstart.sh [FILE | --demo]"
-[ -f "$file" ] || fail "'$file' is not a regular file"
-[ -r "$file" ] || fail "'$file' cannot be read by $(id -un)"
-[ -s "$file" ] || fail "'$file' is empty, so there is nothing to send"
-file=$(realpath -- "$file")
+if [ "$#" -eq 1 ] && [ -z "$demo" ]; then
+  [ -e "$file" ] || fail "'$file' does not exist; usage: ./quickstart.sh [FILE | --demo]"
+  [ -f "$file" ] || fail "'$file' is not a regular file"
+  [ -r "$file" ] || fail "'$file' cannot be read by $(id -un)"
+  [ -s "$file" ] || fail "'$file' is empty, so there is nothing to send"
+  file=$(realpath -- "$file")
+fi
 
 cd "$(dirname "${BASH_SOURCE[0]}")"
 # shellcheck source=cmake/deps.sh
@@ -150,6 +149,10 @@ trap 'exit 143' TERM
 orbitmq_install_packages build
 [ -z "$demo" ] || run_demo
 build_programs orbitmq_quickstart
+if [ -z "$file" ]; then
+  file=build/quickstart-input.txt
+  find docs -name '*.md' -exec cat {} + >"$file" || fail "cannot write $file"
+fi
 start_server --console off
 echo "Server: process $server_pid, NameServer at $namesrv"
 status=0

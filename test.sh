@@ -15,9 +15,8 @@ for argument in "$@"; do
 Usage: ./test.sh [--list] [--junit DIR] [--bare-path] [SUITE | STAGE]...
 
   ./test.sh                  the core suite: build, lint, unit, simulation and end-to-end tests
-  ./test.sh extended         Apache's clients and servers, sanitizers, fuzzers, installation
-  ./test.sh races            a replica group under ThreadSanitizer; part of the extended suite
-  ./test.sh nightly          what CI runs once a day: mixed replica groups, platforms, more sanitizer runs
+  ./test.sh extended         long fault tests, Apache's clients and servers, sanitizers, fuzzers; needs root
+  ./test.sh nightly          what CI runs once a day: containers, platforms, ThreadSanitizer and more
   ./test.sh release          long campaigns and line coverage; takes hours
   ./test.sh lint unit        only these stages; --list shows all stages
   --junit DIR                also write the results to DIR as JUnit XML

@@ -150,11 +150,6 @@ target_precompile_headers(orbitmq_cold_precompiled PRIVATE ${ORBITMQ_PRECOMPILED
 
 if(ORBITMQ_BUILD_TESTS)
   include(GoogleTest)
-  find_package(GTest)
-  if(NOT GTest_FOUND)
-    message(FATAL_ERROR "The tests need GoogleTest. ./test.sh installs what they need; "
-      "-DORBITMQ_BUILD_TESTS=OFF skips them.")
-  endif()
   # Optimizing test code doubles its compile time and saves only seconds at run time.
   set(ORBITMQ_TEST_OPTIONS -O0)
   # This must be an executable: executables are compiled with -fPIE, libraries with -fPIC.
@@ -172,8 +167,8 @@ endif()
 
 # The labels used by ctest and test.sh. Each has a target tests_<label> that builds its executables.
 set(ORBITMQ_TEST_LABELS
-  lint unit sim injected e2e console shells install bare fuzz golden interop mixed-groups dropin bench-smoke
-  s3 s3-servers sample-faults asan races tsan platforms)
+  lint format unit sim injected e2e e2e-long console shells install bare containers monitoring fuzz golden
+  interop mixed-groups dropin bench-smoke s3 s3-servers more-faults asan races tsan platforms)
 if(ORBITMQ_BUILD_TESTS)
   foreach(label IN LISTS ORBITMQ_TEST_LABELS)
     add_custom_target(tests_${label})

@@ -16,15 +16,13 @@ ORBITMQ_BUILD_TOOLS=(
   "g++ g++" "cmake cmake" "ninja ninja-build" "pkg-config pkg-config" "ccache ccache"
   "ld.lld lld" "python3 python3"
 )
-ORBITMQ_TEST_TOOLS=(
-  "git git" "openssl openssl" "shellcheck shellcheck" "clang-format-14 clang-format-14" "ip iproute2"
-)
+ORBITMQ_TEST_TOOLS=("git git" "openssl openssl" "ip iproute2")
 # Debian 12's Go is too old for the Go peers, but it can fetch a newer one as a Go module.
 ORBITMQ_EXTENDED_TOOLS=(
   "clang++ clang" "llvm-cov llvm" "javac openjdk-17-jdk-headless" "mvn maven" "go golang-go"
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
-  "node nodejs" "npm npm"
+  "node nodejs" "npm npm" "shellcheck shellcheck" "clang-format-14 clang-format-14"
 )
 ORBITMQ_TARBALL_TOOLS=("patchelf patchelf")
 ORBITMQ_ARM64_TOOLS=("aarch64-linux-gnu-g++ g++-aarch64-linux-gnu" "qemu-aarch64 qemu-user")
@@ -130,13 +128,24 @@ orbitmq_apt_install() {
   orbitmq_retry 3 apt-get -q install -y --no-install-recommends "$@"
 }
 
-# orbitmq_install_packages SET: installs the missing packages. Fast if none are missing.
+# orbitmq_require_tools: checks for what CMake needs before it can report the other missing dependencies.
+orbitmq_require_tools() {
+  local tool missing=()
+  for tool in cmake ninja python3 pkg-config "${CXX:-c++}"; do
+    command -v "$tool" >/dev/null 2>&1 || missing+=("$tool")
+  done
+  [ "${#missing[@]}" -gt 0 ] || return 0
+  echo "error: these programs are missing: ${missing[*]}" >&2
+  echo "       Install them, and the libraries that are listed in docs/internals/dependencies.md." >&2
+  return 1
+}
+
+# orbitmq_install_packages SET: installs the missing packages where apt exists. Fast if none are missing.
 orbitmq_install_packages() {
   local missing log
-  if ! command -v dpkg-query >/dev/null 2>&1; then
-    echo "error: this is not a Debian system (no dpkg-query), so packages must be installed manually." >&2
-    echo "       docs/internals/dependencies.md lists the dependencies." >&2
-    return 1
+  if ! command -v apt-get >/dev/null 2>&1 || ! command -v dpkg-query >/dev/null 2>&1; then
+    orbitmq_require_tools
+    return
   fi
   mapfile -t missing < <(orbitmq_missing_packages "$1")
   [ "${#missing[@]}" -gt 0 ] || return 0

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-find_package(GTest REQUIRED)
 
 add_subdirectory(common)
 add_subdirectory(remoting)

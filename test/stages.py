@@ -55,15 +55,16 @@ class Stage:
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("console", "shells", "s3", "install", "interop", "dropin", "asan", "fuzz", "races"),
-    "nightly": ("bare", "bench-smoke", "golden", "mixed-groups", "sample-faults", "s3-servers", "platforms",
-                "clang", "asan-unit", "asan-sim", "injected", "tsan"),
+    "extended": ("format", "e2e-long", "console", "shells", "s3", "install", "interop", "dropin", "asan",
+                 "fuzz"),
+    "nightly": ("bare", "containers", "monitoring", "bench-smoke", "golden", "mixed-groups", "more-faults",
+                "s3-servers", "platforms", "clang", "asan-unit", "asan-sim", "injected", "races", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "tiered", "upgrade", "election", "services", "pop", "soak", "long-fuzz",
                 "clang-tests", "bare-core", "reproducible", "systemd", "kubernetes"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
-KIND_OF_CASES = {"lint": "lint checks",
+KIND_OF_CASES = {**dict.fromkeys(("lint", "format"), "lint checks"),
                  **dict.fromkeys(("asan", "asan-unit", "asan-sim", "tsan"), "sanitizer reruns")}
 CAMPAIGNS = {"disk-errors": "errors", "long-fuzz": "fuzz"}  # Their names in campaign.sh.
 
@@ -71,7 +72,7 @@ PRODUCT_DIRECTORIES = ("bench/", "broker/", "client/", "common/", "example/", "n
                        "store/", "tools/")
 
 # Stages that leave the CPUs mostly idle, because they wait for servers, JVMs and timers.
-IDLE_STAGES = ("e2e", "console", "interop", "dropin", "golden", "mixed-groups", "sample-faults")
+IDLE_STAGES = ("e2e", "e2e-long", "console", "interop", "dropin", "golden", "mixed-groups", "more-faults")
 
 
 def build(preset, *targets):
@@ -99,11 +100,12 @@ def stages():
                 for name, label, tree in rows]
 
     result = [Stage("build", build("release"))]
-    result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 20), ("console", 2, 15),
-                         ("shells", 1, 5), ("s3", 1, 10), ("install", 1, 15), ("bare", 1, 35),
-                         ("interop", 1, 30), ("dropin", 1, 10), ("bench-smoke", 1, 5))
-    result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"), ("races", "races", "tsan"))
-    result += in_release(("golden", 1, 10), ("mixed-groups", 1, 30), ("sample-faults", 2, 10),
+    result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 10), ("format", 2, 5),
+                         ("e2e-long", 4, 20), ("console", 2, 15), ("shells", 1, 5), ("s3", 1, 10),
+                         ("install", 2, 15), ("interop", 1, 30), ("dropin", 1, 10))
+    result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"))
+    result += in_release(("bare", 1, 35), ("containers", 1, 50), ("monitoring", 1, 15), ("bench-smoke", 1, 5),
+                         ("golden", 1, 10), ("mixed-groups", 1, 30), ("more-faults", 2, 20),
                          ("s3-servers", 1, 40), ("platforms", 1, 55))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
@@ -113,7 +115,8 @@ def stages():
                                   Command([*check_syntax, *PRODUCT_DIRECTORIES], 20 * MINUTE)]))
     # The injected bugs are compiled into the "asan" tree.
     result += sanitized(("asan-unit", "unit", "asan"), ("asan-sim", "sim", "asan"),
-                        ("injected", "injected", "asan"), ("tsan", "tsan", "tsan"))
+                        ("injected", "injected", "asan"), ("races", "races", "tsan"),
+                        ("tsan", "tsan", "tsan"))
     result.append(Stage("workflow", [Command(["actionlint"], MINUTE)], tree=None))
     result.append(Stage("site", [Command([sys.executable, "docs/build_site.py"], 15 * MINUTE)], tree=None))
     result.append(Stage("coverage", [Command([sys.executable, "test/coverage.py"], 60 * MINUTE)], tree=None))
@@ -413,10 +416,11 @@ def chosen_stages(names):
     """Returns the stages to run, preceded by the build stage if they need it."""
     known = stages()
     chosen = [stage for stage in known if stage.name in names]
+    only_checks = set(names) <= {"lint", "format"}
     needs_release = any(stage.tree == "release" and stage.name != "build" for stage in chosen)
-    if needs_release and "build" not in names and names != ["lint"]:
+    if needs_release and "build" not in names and not only_checks:
         chosen.insert(0, known[0])  # Quick when nothing has changed.
-    elif names == ["lint"] and not has_tests("release"):
+    elif only_checks and not has_tests("release"):
         subprocess.run(build("release")[0].args, cwd=ROOT, check=False, stdout=subprocess.DEVNULL)
     return chosen
 
@@ -484,7 +488,7 @@ def main():
             stage.path = path if stage.name in SUITES["core"] else None
     results = run_stages(chosen, expected, logs, arguments.junit)
     print_reasons(results, logs)
-    print("\n" + build_times.table())
+    (logs / "compile-times.txt").write_text(build_times.table() + "\n")
     passed, failed = print_table(results, expected)
     print(f"{passed} passed, {failed} failed")
     return 1 if failed else 0

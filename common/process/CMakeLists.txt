@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # Process setup for the servers' main functions: log file, signals, options, child processes and shutdown.
-find_package(spdlog REQUIRED)
 orbitmq_module(NAME command_line SRCS flags.cc DEPS common LIBS gflags)  # Also used by the tools.
 orbitmq_module(NAME process
   SRCS child_process.cc cpu_quota.cc file_logger.cc service_notify.cc serving.cc signals.cc

@@ -7,6 +7,7 @@ difference must refer to an existing form. The last line is `N passed, N failed`
 """
 
 import collections
+import functools
 import os
 import re
 import sys
@@ -142,6 +143,17 @@ def check_listed(forms, row):
     check(row.reason, 'the row has no reason', row)
 
 
+def check_each(function, rows):
+    """Applies one rule to all rows, which are keyed by their location."""
+    problems = []
+    for location, row in rows.items():
+        try:
+            function(row)
+        except AssertionError as error:
+            problems.append('%s: %s' % (location, error))
+    check(rows and not problems, '\n  '.join(problems) or 'there are no rows')
+
+
 def main():
     report = Report()
     report.case('the table parser works', check_parser)
@@ -149,17 +161,16 @@ def main():
     report.case('the test lookup works', check_lookup, tests)
     rows = tested_by.read_rows()
     report.case('every page has a table', check_pages_have_rows, rows)
-    for row in rows:
-        if not is_summary(row):
-            name = 'citations: %s:%d, %s' % (row.page, row.line, next(iter(row.cells.values()))[:60])
-            report.case(name, check_row, tests, row)
+    report.case('the rows cite tests', check_each, functools.partial(check_row, tests),
+                {'%s:%d' % (row.page, row.line): row for row in rows if not is_summary(row)})
     report.case('no duplicate rows', check_no_duplicates, rows)
     report_codes(report, rows)
     forms = mqadmin_compare.read_forms()
     report.case('mqadmin forms', check_forms, forms)
-    for header in (mqadmin_compare.SERVERS_HEAD, mqadmin_compare.TOOLS_HEAD):
-        for row in mqadmin_compare.read_listed(header):
-            report.case('expected difference: %s, %s' % (row.command, row.form), check_listed, forms, row)
+    listed = [row for header in (mqadmin_compare.SERVERS_HEAD, mqadmin_compare.TOOLS_HEAD)
+              for row in mqadmin_compare.read_listed(header)]
+    report.case('the expected differences name forms', check_each, functools.partial(check_listed, forms),
+                {'%s, %s' % (row.command, row.form): row for row in listed})
     return report.finish()
 
 

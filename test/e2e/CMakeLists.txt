@@ -9,13 +9,18 @@ orbitmq_script_test(NAME e2e_processes LABEL e2e OWN_NETWORK TIMEOUT 500
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client>
   TARGETS mqnamesrv mqbroker e2e_client orbitmq_quickstart)
 
-orbitmq_script_test(NAME e2e_exhausted_disk LABEL e2e OWN_NETWORK TIMEOUT 300
+orbitmq_script_test(NAME e2e_full_disk LABEL e2e-long OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/full_disk.py" $<TARGET_FILE:mqnamesrv>
+    $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client>
+  TARGETS mqnamesrv mqbroker e2e_client)
+
+orbitmq_script_test(NAME e2e_exhausted_disk LABEL e2e-long OWN_NETWORK TIMEOUT 300
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/exhausted_disk.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker>
   TARGETS mqnamesrv mqbroker)
 
 # Repeated kill -9 under load; each cycle counts as a test case.
-orbitmq_script_test(NAME e2e_kill_loop LABEL e2e OWN_NETWORK TIMEOUT 500
+orbitmq_script_test(NAME e2e_kill_loop LABEL e2e-long OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/kill_loop.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> --cycles 50
   TARGETS mqnamesrv mqbroker e2e_client)
@@ -23,16 +28,16 @@ orbitmq_script_test(NAME e2e_kill_loop LABEL e2e OWN_NETWORK TIMEOUT 500
 # Full clusters. Members are killed and paused through cluster.sh, or partitioned with network namespaces
 # (requires root).
 foreach(sample IN ITEMS standalone 2m-noslave 2m-2s-async 2m-2s-sync)
-  set(stage e2e)
+  set(stage e2e-long)
   if(sample MATCHES "noslave|async")  # They take minutes, and 2m-2s-sync has the same faults.
-    set(stage sample-faults)
+    set(stage more-faults)
   endif()
   orbitmq_script_test(NAME e2e_cluster_faults_${sample} LABEL ${stage} OWN_NETWORK TIMEOUT 500
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/cluster_faults.py"
       "${PROJECT_SOURCE_DIR}/distribution/bin/cluster.sh" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
       $<TARGET_FILE:e2e_client> ${sample}
     TARGETS mqnamesrv mqbroker e2e_client)
-  orbitmq_script_test(NAME e2e_cluster_partitions_${sample} LABEL e2e OWN_NETWORK TIMEOUT 500
+  orbitmq_script_test(NAME e2e_cluster_partitions_${sample} LABEL ${stage} OWN_NETWORK TIMEOUT 500
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/cluster_partitions.py"
       "${PROJECT_SOURCE_DIR}/distribution/conf" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
       $<TARGET_FILE:e2e_client> ${sample}
@@ -40,30 +45,30 @@ foreach(sample IN ITEMS standalone 2m-noslave 2m-2s-async 2m-2s-sync)
 endforeach()
 
 # Planned and forced master switches.
-orbitmq_script_test(NAME e2e_switch_master LABEL e2e OWN_NETWORK TIMEOUT 300
+orbitmq_script_test(NAME e2e_switch_master LABEL e2e-long OWN_NETWORK TIMEOUT 300
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/switch_master.py"
     "${PROJECT_SOURCE_DIR}/distribution/bin/cluster.sh" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
     $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
-orbitmq_script_test(NAME e2e_noisy_neighbour LABEL e2e OWN_NETWORK TIMEOUT 300
+orbitmq_script_test(NAME e2e_noisy_neighbour LABEL e2e-long OWN_NETWORK TIMEOUT 300
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/noisy_neighbour.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
 # Attacks by strangers and local users (requires root).
-orbitmq_script_test(NAME e2e_security LABEL e2e OWN_NETWORK TIMEOUT 400
+orbitmq_script_test(NAME e2e_security LABEL e2e-long OWN_NETWORK TIMEOUT 400
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/security.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqnamesrv mqbroker mqcontroller mqadmin mqstore)
 
 # The cluster key, the CA and a password are replaced under load.
-orbitmq_script_test(NAME e2e_rotation LABEL e2e OWN_NETWORK TIMEOUT 300
+orbitmq_script_test(NAME e2e_rotation LABEL e2e-long OWN_NETWORK TIMEOUT 300
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/rotation.py" "${PROJECT_BINARY_DIR}/bin"
     $<TARGET_FILE:e2e_client>
   TARGETS mqnamesrv mqbroker mqcontroller mqadmin mqstore e2e_client)
 
 # The files of `mqadmin initCluster`, also as running processes (requires root).
-orbitmq_script_test(NAME e2e_generated_cluster LABEL e2e OWN_NETWORK TIMEOUT 300
+orbitmq_script_test(NAME e2e_generated_cluster LABEL e2e-long OWN_NETWORK TIMEOUT 300
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/generated_cluster.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqnamesrv mqbroker mqadmin)
 
@@ -76,19 +81,19 @@ orbitmq_script_test(NAME e2e_soak_growth LABEL e2e PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/soak_growth_test.py")
 
 # Controller-elected masters are killed, paused and partitioned (network namespaces; requires root).
-orbitmq_script_test(NAME e2e_failover LABEL e2e OWN_NETWORK TIMEOUT 500
+orbitmq_script_test(NAME e2e_failover LABEL e2e-long OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
 # All features together with access control, under one fault of each kind (requires root).
-orbitmq_script_test(NAME e2e_failover_features LABEL e2e OWN_NETWORK TIMEOUT 500
+orbitmq_script_test(NAME e2e_failover_features LABEL e2e-long OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --features --secured
   TARGETS mqnamesrv mqbroker e2e_client mqadmin)
 
 # A growing cluster whose users and key change, under three faults (requires root).
-orbitmq_script_test(NAME e2e_failover_users LABEL e2e OWN_NETWORK TIMEOUT 500
+orbitmq_script_test(NAME e2e_failover_users LABEL more-faults OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/failover.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin> --users --rate 50
     --kinds wipe,full-disk,kill-leader
@@ -106,7 +111,7 @@ if(ORBITMQ_SANITIZE STREQUAL "thread")
 endif()
 
 # The dashboard and the alert rules (requires root). It downloads Prometheus, so it is not in the core suite.
-orbitmq_script_test(NAME monitoring LABEL install TIMEOUT 700
+orbitmq_script_test(NAME monitoring LABEL monitoring TIMEOUT 700
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py" $<TARGET_FILE:mqnamesrv>
     $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
     "${PROJECT_BINARY_DIR}/prometheus"

@@ -198,9 +198,11 @@ def failed_console_logins_block_no_other_name_or_address(sandbox):
         assert re.search(f'"user":"{user}".*CONSOLE_LOGIN.*127.0.0.7',
                          (server.data / "audit/audit.jsonl").read_text())
 
+    # New addresses share a burst of 20 attempts per name, and each can use three of them. Six addresses leave
+    # two for the logins below, however little time has passed.
     for number in range(60):
         assert log_in(HOST, f"name{number}", "guess") == 403
-        assert log_in(f"127.0.6.{number % 10 + 1}", user, "guess") in (403, 429)
+        assert log_in(f"127.0.6.{number % 6 + 1}", user, "guess") in (403, 429)
     assert log_in(HOST, user, password) == log_in("127.0.0.7", user, password) == 200
     eventually(login_is_audited)
 

@@ -72,6 +72,10 @@ class Report:
         else:
             self._fail(name, problem, "")
 
+    def expect_none(self, name, problems):
+        """Counts one case for a rule, however many files it has checked. `problems` has a text for each."""
+        self.expect(name, not problems, "".join(f"\n  {problem}" for problem in problems))
+
     @contextlib.contextmanager
     def guard(self, name):
         """For the work around the cases: an error ends the block and counts as a failed case."""

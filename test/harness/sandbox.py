@@ -7,6 +7,9 @@ import time
 from .process import Process
 from .waiting import TIMEOUT, until
 
+# Lets a broker run on a large disk that is nearly full, as a standalone one does.
+SHARED_DISK = f"diskRatioBaseBytes={20 << 30}"
+
 
 class Sandbox:
     """A private directory and the processes started for it.
@@ -39,7 +42,7 @@ class Sandbox:
         """Starts a broker without waiting for it to be ready. With `flush` None, it uses its default."""
         overrides = ",".join([f"listenPort={port}", "brokerIP1=127.0.0.1", "bindAddress=127.0.0.1",
                               f"brokerName={name}", *([f"flushDiskType={flush}"] if flush else []),
-                              *settings])
+                              SHARED_DISK, *settings])
         return self.start(self.broker_program, f"--data-dir={self.workdir}/{data}", "-n=" + namesrv,
                           "--set=" + overrides, *arguments)
 

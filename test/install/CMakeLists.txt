@@ -24,7 +24,7 @@ if(TARGET orbitmq)
     COMMAND "${BASH_PROGRAM}" "${CMAKE_CURRENT_SOURCE_DIR}/bare_debian.sh" "${PROJECT_BINARY_DIR}")
   orbitmq_script_test(NAME readme_blocks LABEL lint PARALLEL
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/readme_blocks.py")
-  orbitmq_script_test(NAME quickstart_progress LABEL e2e PARALLEL
+  orbitmq_script_test(NAME quickstart_progress LABEL e2e-long PARALLEL
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/progress_test.py")
   orbitmq_script_test(NAME package_recipes LABEL lint PARALLEL
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py")
@@ -32,6 +32,9 @@ if(TARGET orbitmq)
   # Its first line selects Debian's Python, which has the YAML and JSON Schema modules.
   orbitmq_script_test(NAME release_artifacts LABEL install TIMEOUT 600 TARGETS server tools sdk rocketmq
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/release_test.py" "${PROJECT_BINARY_DIR}")
+
+  orbitmq_script_test(NAME podman LABEL containers TIMEOUT 2900 TARGETS mqadmin
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/podman_test.py" "${PROJECT_BINARY_DIR}")
 
   find_program(CPACK_PROGRAM cpack REQUIRED)
   orbitmq_script_test(NAME debian_packages LABEL install TIMEOUT 600

@@ -99,7 +99,18 @@ tests_stay_enabled() {
 reports_missing_test_tools() {
   local output
   ! output=$(configure ON -DORBITMQ_BUILD_TESTS=ON 2>&1) || return 1
-  grep './test.sh installs' <<<"$output"
+  grep 'libgtest-dev' <<<"$output"
+}
+
+lists_everything_missing() {
+  local output
+  mkdir "$scratch/pkgconfig" || return 1
+  printf 'Name: raft\nDescription: a stand-in\nVersion: 0.18.1\n' >"$scratch/pkgconfig/raft.pc"
+  ! output=$(PKG_CONFIG_LIBDIR=$scratch/pkgconfig cmake --preset release -B "$scratch/bare" \
+    -DCMAKE_DISABLE_FIND_PACKAGE_{gflags,spdlog}=ON 2>&1) || return 1
+  echo "$output"
+  [ "$(grep -c 'CMake Error' <<<"$output")" = 1 ] &&
+    [[ $output == *libevent-dev*libgflags-dev*libspdlog-dev*'0.18.1 is not supported'*libjemalloc-dev* ]]
 }
 
 check "configures without the test tools" configure ON
@@ -112,4 +123,5 @@ check "an SDK-only build needs no server dependencies" sdk_builds_alone
 check "enabling tests changes no other build command" tests_change_nothing_else
 check "a tree with tests keeps them" tests_stay_enabled
 check "missing test tools are reported" reports_missing_test_tools
+check "one error lists all missing and unsupported libraries" lists_everything_missing
 finish

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs clang-format on every C++ file; each file is a test case."""
+"""Runs clang-format on every C++ file."""
 
 import pathlib
 import re
@@ -38,10 +38,12 @@ def main():
     if not program:
         sys.exit(f"error: {PROGRAM} not found; ./test.sh installs it, or run: apt-get install {PROGRAM}")
     names = sources()
+    if not names:
+        sys.exit("error: git lists no C++ file")
     misformatted = unformatted(program, names)
     report = Report(quiet=True)
-    for name in names:
-        report.expect(name, name not in misformatted, f"not formatted; run {PROGRAM} -i {name}")
+    report.expect_none("all files are formatted",
+                       [f"run {PROGRAM} -i {name}" for name in sorted(misformatted)])
     sample = subprocess.run([program, "--assume-filename=sample.cc"], cwd=ROOT, input="int  a ;\n",
                              capture_output=True, text=True, check=True).stdout
     report.expect("a deliberately misformatted line is fixed", sample == "int a;\n", repr(sample))

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Runs ShellCheck on every shell script; each script is a test case."""
+"""Runs ShellCheck on every shell script."""
 
 import pathlib
 import shutil
@@ -46,9 +46,8 @@ def main():
         sample = pathlib.Path(folder) / "sample.sh"
         sample.write_text("#!/bin/sh\nrm -r $1/data\n")
         report.expect("a deliberately unquoted variable is found", check(shellcheck, sample.name, folder))
-    for name in scripts():
-        findings = check(shellcheck, name, ROOT)
-        report.expect(name, not findings, findings)
+    findings = [check(shellcheck, name, ROOT) for name in scripts()] or ["git lists no script"]
+    report.expect_none("no script has a finding", list(filter(None, findings)))
     return report.finish()
 
 

@@ -30,17 +30,19 @@ def fixture_tree(files):
 
 def check_rule_fixtures(report, chosen):
     """Each rule finds exactly its sample violations, and reports nothing in the valid snippets."""
+    problems = []
     for run in chosen:
         cases = rule_fixtures.VIOLATIONS.get(run.rule_name, [])
-        report.expect(run.rule_name, cases, "rule_fixtures.py has no violation for this rule")
+        if not cases:
+            problems.append(f"{run.rule_name}: rule_fixtures.py has no violation for this rule")
         for files in cases:
-            violations = run(fixture_tree(files))
-            report.expect(run.rule_name, len(violations) == 1 and violations[0].path == next(iter(files)),
-                          f"expected one violation in {next(iter(files))}, got {violations}")
-    for description, files in rule_fixtures.VALID_CASES:
-        for run in chosen:
-            violations = run(fixture_tree(files))
-            report.expect(description, not violations, f"false positive: {violations}")
+            violations, path = run(fixture_tree(files)), next(iter(files))
+            if [violation.path for violation in violations] != [path]:
+                problems.append(f"{run.rule_name}: expected one violation in {path}, got {violations}")
+        for description, files in rule_fixtures.VALID_CASES:
+            if violations := run(fixture_tree(files)):
+                problems.append(f"{description}: false positive: {violations}")
+    report.expect_none("the rules judge their samples correctly", problems)
 
 
 def check_functions(report):

@@ -10,7 +10,7 @@ orbitmq_next_release(mqbroker DEPS broker namesrv process)
 orbitmq_next_release(mqnamesrv DEPS namesrv process)
 orbitmq_next_release(mqstore DEPS mqstore_parts remoting command_line)
 
-orbitmq_script_test(NAME e2e_format_levels LABEL e2e OWN_NETWORK
+orbitmq_script_test(NAME e2e_format_levels LABEL e2e-long OWN_NETWORK
   TARGETS mqbroker mqnamesrv mqadmin mqstore next_mqbroker next_mqnamesrv next_mqstore
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/format_levels.py" "${PROJECT_BINARY_DIR}/bin")
 orbitmq_script_test(NAME e2e_release_data LABEL e2e OWN_NETWORK TARGETS mqbroker mqnamesrv mqadmin mqstore
