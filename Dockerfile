@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds the image from source. It has the servers and tools, and no shell:
 #   docker build -t orbitmq:0.2.0 .
-# distribution/release/image.sh sets FILES=packed, which takes finished files from the build context instead.
 ARG BASE_IMAGE=docker.io/library/debian:12
-ARG FILES=compiled
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src
@@ -16,20 +14,13 @@ RUN cmake --preset release && cmake --build build/release --target server tools 
     distribution/release/pack.py --image-only build/release build/dist && mv build/dist/image-* /image && \
     rm -rf build
 
-FROM scratch AS compiled
-COPY --from=build /image/ /
-
-FROM scratch AS packed
-COPY . /
-
-FROM ${FILES} AS files
-
+# distribution/release/image.sh runs only this stage, on the files of a release.
 FROM scratch
 LABEL org.opencontainers.image.title="OrbitMQ"
-COPY --from=files /rootfs/ /
-COPY --from=files --chown=10001:10001 /state/ /var/lib/
+COPY --from=build /image/rootfs/ /
+COPY --from=build --chown=10001:10001 /image/state/ /var/lib/
 # A new volume gets the owner of its mount point, and compose.secured.yaml writes to one at /etc/orbitmq.
-COPY --from=files --chown=10001:10001 /state/ /etc/
+COPY --from=build --chown=10001:10001 /image/state/ /etc/
 
 # Every kind of server has its metrics and probes on the same port, so that one health check fits all.
 ENV PATH=/usr/bin \
