@@ -14,7 +14,7 @@ RUN cmake --preset release && cmake --build build/release --target server tools 
     distribution/release/pack.py --image-only build/release build/dist && mv build/dist/image-* /image && \
     rm -rf build
 
-# distribution/release/image.sh runs only this stage, on the files of a release.
+# The same as distribution/container/Dockerfile, which a Dockerfile cannot include.
 FROM scratch
 LABEL org.opencontainers.image.title="OrbitMQ"
 COPY --from=build /image/rootfs/ /

@@ -43,7 +43,8 @@ services:
   security:
     <<: *tool
     command: [mqadmin, initSecurity, --dir, /etc/orbitmq, -n, "namesrv-0:9876;namesrv-1:9876;namesrv-2:9876",
-              --host, "${ORBITMQ_HOST},namesrv-0,namesrv-1,namesrv-2,broker-0,broker-1,broker-2",
+              --host,
+              "${ORBITMQ_HOST:-127.0.0.1},namesrv-0,namesrv-1,namesrv-2,broker-0,broker-1,broker-2",
               --copy-ca, /var/lib/orbitmq]
     volumes: ["security:/etc/orbitmq", "cluster-ca:/var/lib/orbitmq"]
 
@@ -54,10 +55,12 @@ services:
   broker-1: *broker
   broker-2: *broker
 
-  # The console shares the servers' address, so a certificate from their CA would let it pass for one of them.
+  # The console shares the servers' published address, so a certificate from their CA would let it pass for
+  # one of them.
   console-security:
     <<: *tool
-    command: [mqadmin, initSecurity, --dir, /etc/orbitmq, --no-context, --host, "${ORBITMQ_HOST}"]
+    command: [mqadmin, initSecurity, --dir, /etc/orbitmq, --no-context,
+              --host, "${ORBITMQ_HOST:-127.0.0.1}"]
     volumes: ["console-security:/etc/orbitmq"]
 
   console:
@@ -75,7 +78,7 @@ services:
     # On Podman, `up --wait` fails if a running service has a disabled check.
     healthcheck: {test: [CMD, mqadmin, --version]}
     restart: unless-stopped
-    ports: ["${ORBITMQ_HOST}:8443:8443"]
+    ports: ["${ORBITMQ_HOST:-127.0.0.1}:8443:8443"]
 
 volumes:
   security:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Builds the image orbitmq:VERSION from a context that pack.py wrote, as an archive for `docker load`. It
-# needs no container engine, and no emulator because the Dockerfile's last stage runs nothing.
+# needs no container engine, and no emulator because the Dockerfile runs nothing.
 # usage: image.sh CONTEXT ARCHITECTURE VERSION ARCHIVE
 set -euo pipefail
 
@@ -12,12 +12,10 @@ archive=$4
 
 storage=$(mktemp -d)
 trap 'rm -rf "$storage"' EXIT
-sed -n '/^FROM scratch$/,$ { s|--from=build \(.*\)/image/|\1|; p }' \
-  "$(dirname "${BASH_SOURCE[0]}")/../../Dockerfile" >"$storage/Dockerfile"
 # The OCI format has no health checks.
 buildah --storage-driver vfs --root "$storage/root" --runroot "$storage/run" bud --quiet --isolation chroot \
   --format docker --platform "linux/$architecture" ${SOURCE_DATE_EPOCH:+--timestamp "$SOURCE_DATE_EPOCH"} \
   --label "org.opencontainers.image.version=$version" \
-  -f "$storage/Dockerfile" \
+  -f "$(realpath "$(dirname "${BASH_SOURCE[0]}")/../container/Dockerfile")" \
   -t "docker-archive:$storage/image.tar:orbitmq:$version" "$context" >/dev/null
 mv "$storage/image.tar" "$archive"

@@ -150,7 +150,7 @@ def bundle(prefix, sysroot):
 
 
 def write_image_context(build, prefix, sysroot, bundled, loader, context):
-    """Writes the programs, their libraries and glibc, as the Dockerfile expects them."""
+    """Writes the programs, their libraries and glibc, as both Dockerfiles expect them."""
     shutil.rmtree(context, ignore_errors=True)
     root = context / "rootfs"
     for name in PROGRAMS:

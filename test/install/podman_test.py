@@ -191,15 +191,14 @@ def one_broker_serves_the_host_a_container_and_the_browser(engine):
 
 @case
 def replicas_survive_a_crash_of_the_master(engine):
-    host = engine.host.address
-    with engine.project("compose.replicas.yaml", ORBITMQ_HOST=host):
-        client = Client([BUILD / "bin/mqadmin", "-n", f"{host}:9876;{host}:9886;{host}:9896"])
+    with engine.project("compose.replicas.yaml"):
+        client = Client(engine.on_host("-n", "127.0.0.1:9876;127.0.0.1:9886;127.0.0.1:9896"))
         client.send_to_lite_topic()
         # The controllers' ports are not published.
         inside = Client(engine.in_service("namesrv-0", "-n", "127.0.0.1:9876"))
         address = inside.master(in_sync=3)
         client.send()
-        engine.compose("kill", f"broker-{[f'{host}:109{n}1' for n in (1, 2, 3)].index(address)}")
+        engine.compose("kill", address.partition(":")[0])
         until(lambda: inside.master(in_sync=2) != address, WAIT_SECONDS, "there is a new master")
         client.send()
         client.check_nothing_lost()

@@ -298,6 +298,13 @@ def sdk_leaves_the_hosts_libraries_alone(fixture):
 
 
 @case
+def both_dockerfiles_describe_the_same_image(_):
+    from_source, released = ((path / "Dockerfile").read_text().partition("\nFROM scratch\n")[2]
+                             for path in (DISTRIBUTION.parent, DISTRIBUTION / "container"))
+    assert released and re.sub("--from=build (.*)/image/", r"\1", from_source) == released
+
+
+@case
 def image_serves_on_a_mapped_port(fixture):
     image = fixture.image
     assert image.config["User"] == "10001:10001" and not list(image.root.glob("**/bin/*sh"))
