@@ -8,7 +8,7 @@ from .process import Process
 from .waiting import TIMEOUT, until
 
 # Lets a broker run on a large disk that is nearly full, as a standalone one does.
-SHARED_DISK = f"diskRatioBaseBytes={20 << 30}"
+SHARED_DISK = f"--set=diskRatioBaseBytes={20 << 30}"
 
 
 class Sandbox:
@@ -23,6 +23,8 @@ class Sandbox:
         self.started = []
 
     def start(self, *args, **options):
+        if any(str(word).endswith("/mqbroker") for word in args) and "--standalone" not in args:
+            args = (*args, SHARED_DISK)
         process = Process(*args, timeout=self.timeout, **options)
         self.started.append(process)
         return process
@@ -42,7 +44,7 @@ class Sandbox:
         """Starts a broker without waiting for it to be ready. With `flush` None, it uses its default."""
         overrides = ",".join([f"listenPort={port}", "brokerIP1=127.0.0.1", "bindAddress=127.0.0.1",
                               f"brokerName={name}", *([f"flushDiskType={flush}"] if flush else []),
-                              SHARED_DISK, *settings])
+                              *settings])
         return self.start(self.broker_program, f"--data-dir={self.workdir}/{data}", "-n=" + namesrv,
                           "--set=" + overrides, *arguments)
 

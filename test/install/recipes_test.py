@@ -29,11 +29,11 @@ def read(path):
 
 def required_ports():
     """Returns the ports that cmake/OrbitmqDependencies.cmake requires for an SDK-only build."""
-    text = read("cmake/OrbitmqDependencies.cmake").split("if(ORBITMQ_SDK_ONLY)")[0]
+    text = read("cmake/OrbitmqDependencies.cmake").split("if(NOT ORBITMQ_SDK_ONLY)")[0]
     found = re.findall(r"find_package\((\w+)", text)
     names = {name.lower() if name in ("OpenSSL", "ZLIB") else name for name in found}
     names -= {"Threads", "PkgConfig"}
-    for modules in re.findall(r"pkg_check_modules\(\w+ REQUIRED IMPORTED_TARGET ([^)]+)\)", text):
+    for modules in re.findall(r"pkg_check_modules\(\w+ IMPORTED_TARGET ([^)]+)\)", text):
         names |= set(modules.split())
     linked = set(re.search(r"set\(ORBITMQ_SDK_PACKAGES ([^)]+)\)", text)[1].split())
     assert names - {"RapidJSON"} == linked, f"ORBITMQ_SDK_PACKAGES has {linked}, expected {names}"

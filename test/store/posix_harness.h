@@ -16,6 +16,7 @@ class PosixHarness final : public StoreHarness {
   explicit PosixHarness(uint64_t seed)
       : StoreHarness(seed), posix_(NewPosixFileSystem()), wrapped_env_(env_, *posix_) {
     options.root = directory_.path() + "/store";
+    options.disk_ratio_base_bytes = int64_t{1} << 30;  // The disk may be large and nearly full.
   }
   ~PosixHarness() override { Destroy(); }
   Env& env() override { return wrapped_env_; }

@@ -21,6 +21,7 @@ class StoreThreadsTest : public testing::TestWithParam<FlushMode> {
  protected:
   StoreThreadsTest() : env_(net::NewRealEnv(NullLogger())) {
     options_.root = directory_.path() + "/store";
+    options_.disk_ratio_base_bytes = int64_t{1} << 30;  // The disk may be large and nearly full.
     options_.flush_mode = GetParam();
     options_.segment_bytes = 64 * 1024;
     options_.queue_file_units = 100;

@@ -13,5 +13,6 @@ orbitmq_next_release(mqstore DEPS mqstore_parts remoting command_line)
 orbitmq_script_test(NAME e2e_format_levels LABEL e2e-long OWN_NETWORK
   TARGETS mqbroker mqnamesrv mqadmin mqstore next_mqbroker next_mqnamesrv next_mqstore
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/format_levels.py" "${PROJECT_BINARY_DIR}/bin")
-orbitmq_script_test(NAME e2e_release_data LABEL e2e OWN_NETWORK TARGETS mqbroker mqnamesrv mqadmin mqstore
+orbitmq_script_test(NAME e2e_release_data LABEL e2e-long OWN_NETWORK
+  TARGETS mqbroker mqnamesrv mqadmin mqstore
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/release_data.py" "${PROJECT_BINARY_DIR}/bin")

@@ -57,6 +57,7 @@ class FlushTimeoutTest : public testing::Test {
     options.listen_port = 0;
     options.server_selector_threads = 1;
     options.store_path_root_dir = directory_ / directory;
+    options.disk_ratio_base_bytes = int64_t{1} << 30;  // The disk may be large and nearly full.
     options.mapped_file_size_commit_log = 8 << 20;
     options.max_message_size = 1 << 20;
     options.max_hash_slot_num = 1000;
