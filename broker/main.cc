@@ -150,12 +150,11 @@ void SetStandaloneDefaults(std::span<const ConfigEntry> entries, BrokerOptions& 
   options.bind_address = kLoopback;
   options.grpc_server_port = kStandardGrpcPort;
   options.namesrv_addr.clear();
-  if (SetsAny(entries,
-              {"diskMaxUsedSpaceRatio", "diskSpaceCleanForciblyRatio", "diskSpaceWarningLevelRatio"}))
-    return;
   // Such a broker shares its disk, often a large and nearly full one, with other programs.
-  options.disk_ratio_base_bytes = kStandaloneDiskRatioBase;
+  if (SetsAny(entries, {"diskSpaceCleanForciblyRatio"})) return;
   options.clean_file_forcibly_enable = false;
+  if (!SetsAny(entries, {"diskMaxUsedSpaceRatio", "diskSpaceWarningLevelRatio"}))
+    options.disk_ratio_base_bytes = kStandaloneDiskRatioBase;
 }
 
 // Precedence: command line, then environment, then configuration file, then defaults.

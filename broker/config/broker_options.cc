@@ -498,7 +498,9 @@ void AddRetention(Rows& rows) {
        BoolOption<&B::clean_file_forcibly_enable>(
            "cleanFileForciblyEnable", Reload::kNo,
            "Whether unexpired segments may be deleted above diskSpaceCleanForciblyRatio. If false, the "
-           "broker keeps them and rejects sends when the disk fills up."),
+           "broker keeps them and rejects sends when the disk fills up. With --standalone, the default is "
+           "false "
+           "unless that ratio is set."),
        IntOption<&B::disk_space_warning_level_ratio>(
            "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
            "Disk usage, in percent, above which the broker rejects sends."),
@@ -506,7 +508,7 @@ void AddRetention(Rows& rows) {
            "diskRatioBaseBytes", {0, int64_t{1} << 50}, Reload::kNo,
            "If not 0, the three disk ratios refer only to the last this many bytes of a larger disk, which "
            "makes them limits on free space. With --standalone and none of the ratios set, the default is "
-           "20 GiB, and that of cleanFileForciblyEnable is false."),
+           "20 GiB."),
        IntOption<&B::initial_format_level>(
            "initialFormatLevel", {1, 2}, Reload::kNo,
            "Format level of a new standalone broker, or of a new cluster whose controllers have "

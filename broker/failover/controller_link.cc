@@ -166,7 +166,9 @@ void ControllerLink::SendHeartbeats() {
                     std::min<Duration>(options->broker_heartbeat_interval,
                                        options->controller_heartbeat_timeout / kHeartbeatsPerTimeout);
   if (stage_ != Stage::kRegistered) return;
-  const HeartbeatState state = deps_.state();
+  HeartbeatState state = deps_.state();
+  // Controllers that were reset must not take the cluster for a new one.
+  if (was_forgotten_) state.details.initial_format_level.reset();
   // The election notification may be lost, so poll sooner when the master is unresponsive.
   if (state.details.master_contact_age_millis > options->controller_heartbeat_timeout.count() / 3) {
     next_poll_ = std::min(next_poll_, deps_.env.clock().Monotonic() + kControllerFastPollInterval);
@@ -224,6 +226,7 @@ void ControllerLink::PollController(size_t index) {
                if (current && controllers_[index].last_poll_status.ok()) UpdateView(*reply);
                if (current && MeansUnknownBroker(controllers_[index].last_poll_status.wire_code())) {
                  stage_ = Stage::kNeedsRegistration;
+                 was_forgotten_ = true;
                }
                AdvanceRegistration();
                if (controllers_[index].poll_again) PollController(index);

@@ -132,6 +132,7 @@ class ControllerLink final {
   bool leader_call_in_flight_ = false;
   bool running_ = false;
   bool saving_level_ = false;
+  bool was_forgotten_ = false;  // The controllers have lost this process's registration.
   ControllerView view_;
   MonoTime started_at_;
   MonoTime next_heartbeat_;

@@ -85,8 +85,15 @@ std::optional<PutRejection> RejectInnerBatch(PutMessage& message, const PutConte
 
 std::optional<PutRejection> RejectBadLightQueues(PutMessage& message, const PutContext& context) {
   const bool direct = IsLightQueue(message.topic);
-  if (!(direct || message.system.light_queues) || !context.options.Get()->HasLightQueues())
+  const SystemProperties& system = message.system;
+  if (!direct && !system.light_queues) return std::nullopt;
+  if (!context.options.Get()->HasLightQueues()) {
+    // They may be on by the time of its delivery, although no right and no limit has been checked.
+    const bool deferred = system.prepared || system.timer || system.delay_level > 0;
+    if (deferred && !store::IsRetryOrDeadLetter(message.topic, message.properties))
+      RemoveProperty(message.properties, property::kInnerMultiDispatch);
     return std::nullopt;
+  }
   constexpr int32_t kIllegal = proto::ResponseCode::kMessageIllegal;
   if (direct)
     return PutRejection{kIllegal,

@@ -58,7 +58,6 @@ start_timeout=60  # Seconds to wait for a member to become ready.
 query_timeout=5  # Seconds to wait for a response; capped at `start_timeout`.
 stop_timeout=15  # Seconds to wait for a member to exit; its own shutdown deadline is 10.
 json=0 secure=0 credentials='' format_level=''
-is_new_cluster=0  # 1 if this run has created `dir`.
 verb='' cluster='' dir='' source=''
 chosen=()   # The members named on the command line.
 members=()  # All members, NameServers first.
@@ -256,7 +255,7 @@ claim_dir() {
   if [ -s "$dir/cluster" ]; then
     read -r owner <"$dir/cluster" || true
     [ "$owner" = "$source" ] || fail "$dir belongs to cluster $owner, not $source; choose another --dir"
-    [ -z "$format_level" ] ||
+    [ -z "$format_level" ] || [ -e "$dir/first-start" ] ||
       log "warning: --format-level applies only to the first start; see mqadmin formatLevel"
     return 0
   fi
@@ -264,7 +263,8 @@ claim_dir() {
     fail "$dir exists and was not created by cluster.sh; choose another --dir"
   mkdir -p "$dir" || fail "cannot create $dir; choose another --dir"
   write_atomically "$dir/cluster" < <(printf '%s\n' "$source") || fail "cannot write to $dir"
-  is_new_cluster=1
+  # A failed first start leaves this for the next one.
+  echo "$format_level" >"$dir/first-start" || fail "cannot write to $dir"
 }
 
 # options_file MEMBER: prints the path of its configuration file, which a NameServer may lack.
@@ -472,16 +472,21 @@ start() {
     done
   fi
   trap - EXIT INT TERM HUP
+  rm -f "$dir/first-start"
   raise_level_of_new_cluster
   clear_progress
   warn_if_disk_full
 }
 
-# choose_format_level: sets `format_level` to the level that this run gives the cluster. Only a run that
-# creates the working directory knows that the cluster is new, and not that a member has lost its data.
+# choose_format_level: sets `format_level` to the level that this run gives the cluster. After the first
+# start, an empty member is not new, but has lost its data.
 choose_format_level() {
   local member
-  [ "$is_new_cluster" = 1 ] || format_level=1
+  if [ ! -e "$dir/first-start" ]; then
+    format_level=1
+  elif [ -z "$format_level" ]; then
+    read -r format_level <"$dir/first-start" || true
+  fi
   for member in "${members[@]}"; do
     [ "$(option_of "$(options_file "$member")" initialFormatLevel)" != 1 ] || : "${format_level:=1}"
   done

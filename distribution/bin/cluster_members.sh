@@ -215,11 +215,10 @@ command_of() {
   ! exports_metrics "$1" ||
     broker+=",metricsPromExporterHost=$HOST,metricsPromExporterPort=$(member_file "$1" metrics-port)"
   # The members share this machine's disk with other programs, as a standalone broker does.
-  if [ -z "$(option_of "$home/broker.conf" 'disk[A-Za-z]*Ratio[A-Za-z]*')" ]; then
+  [ -n "$(option_of "$home/broker.conf" 'disk[A-Za-z]*Ratio[A-Za-z]*')" ] ||
     broker+=",diskRatioBaseBytes=$((20 << 30))"
-    [ -n "$(option_of "$home/broker.conf" cleanFileForciblyEnable)" ] ||
-      broker+=",cleanFileForciblyEnable=false"
-  fi
+  [ -n "$(option_of "$home/broker.conf" '[a-zA-Z]*Forcibly[A-Za-z]*')" ] ||
+    broker+=",cleanFileForciblyEnable=false"
   if runs_controller "$1"; then
     at+=",controllerDLegerPeers=$(controller_peers),controllerStorePath=$home/controller"
   elif is_replica "$1" && [ "${#controllers[@]}" -gt 0 ]; then

@@ -85,12 +85,12 @@ const OptionTable<ControllerOptions>& ControllerOptionTable() {
            "notifyBrokerRoleChanged", Reload::kYes,
            "Whether the controller notifies brokers of an election immediately. Otherwise brokers discover "
            "the new master at their next poll."),
-       IntOption<&C::new_cluster_brokers>("newClusterBrokers", {0, 1000}, Reload::kNo,
-                                          "The number of brokers in the cluster's first installation, or 0. "
-                                          "Once that many have registered, the "
-                                          "leader raises the format level to their initialFormatLevel, "
-                                          "provided that it and every broker have "
-                                          "started on an empty directory.")},
+       IntOption<&C::new_cluster_brokers>(
+           "newClusterBrokers", {0, 1000}, Reload::kNo,
+           "The number of brokers in the cluster's first installation, or 0. Once that many have registered, "
+           "the "
+           "cluster's first leader raises the format level to their initialFormatLevel, provided that every "
+           "broker has started on an empty directory.")},
       kIgnoredControllerKeys, kRejectedControllerKeys);
   return table;
 }

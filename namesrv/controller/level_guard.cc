@@ -56,8 +56,8 @@ std::vector<std::string> LevelGuard::ObstaclesTo(int32_t level) const {
   return obstacles;
 }
 
-// One empty directory may be a replaced disk, and empty controllers may have been reset. Only all of them
-// together show that no server has data that another release must be able to read.
+// Empty brokers may be replaced disks, and empty controllers may have been reset. Only both together show
+// that no server has data that another release must be able to read.
 int32_t LevelGuard::LevelOfNewCluster() const {
   const int32_t expected = deps_.options.Get()->new_cluster_brokers;
   if (expected == 0) return kBaseFormatLevel;
@@ -76,10 +76,11 @@ int32_t LevelGuard::LevelOfNewCluster() const {
 }
 
 bool LevelGuard::RaiseIfClusterIsNew() {
-  if (!deps_.started_empty || deps_.format_level.active() > kBaseFormatLevel) return false;
+  if (!leads_installation_) leads_installation_ = deps_.records.all().empty();
+  if (!*leads_installation_ || deps_.format_level.active() > kBaseFormatLevel) return false;
   const int32_t level = LevelOfNewCluster();
   if (level <= kBaseFormatLevel || !ObstaclesTo(level).empty()) return false;
-  deps_.started_empty = false;
+  leads_installation_ = false;
   const Status raised = deps_.format_level.Raise("newClusterBrokers", level);
   if (!raised.ok()) {
     deps_.env.log().Error("cannot raise the format level of the new cluster; run mqadmin raiseFormatLevel",

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,6 @@ class LevelGuard final {
     const Heartbeats& heartbeats;
     const Consensus& consensus;
     FormatLevel& format_level;
-    bool started_empty;  // This process has created the controller's data directory.
   };
   explicit LevelGuard(Dependencies deps) : deps_(deps) {}
 
@@ -37,13 +37,16 @@ class LevelGuard final {
 
   // Describes each server that is down or lacks the level. Only the leader knows them all.
   std::vector<std::string> ObstaclesTo(int32_t level) const;
-  // Call it periodically on the leader. Returns true if it has raised the level (see newClusterBrokers).
+  // Call it periodically on the leader, first before it registers a broker. Returns true if it has raised the
+  // level (see newClusterBrokers).
   bool RaiseIfClusterIsNew();
 
  private:
   int32_t LevelOfNewCluster() const;
 
   Dependencies deps_;
+  // Whether no broker had registered when this process first led. Unset until then.
+  std::optional<bool> leads_installation_;
   // A server that copies the users. This is how the controllers know of NameServers.
   struct UserPoller {
     std::string host;

@@ -33,13 +33,11 @@ class Supervisor final {
     const GroupRecords& records;
     Consensus& consensus;
     FormatLevel& format_level;
-    bool started_empty;  // See LevelGuard.
   };
   explicit Supervisor(Dependencies deps)
       : deps_(deps),
         heartbeats_(deps_.records),
-        levels_({deps.env, deps.options, deps.records, heartbeats_, deps.consensus, deps.format_level,
-                 deps.started_empty}) {}
+        levels_({deps.env, deps.options, deps.records, heartbeats_, deps.consensus, deps.format_level}) {}
 
   // Must be called whenever the consensus has made progress.
   void Work();

@@ -37,6 +37,13 @@ double NearlyFullRatio(const StoreOptions& options) {
   return std::min(options.disk_ratio_force, options.disk_ratio_reject);
 }
 
+// Turning off delete_unexpired is not enough, because one topic's attribute must not make a shared broker
+// reject the sends of all topics. A broker that also goes by free bytes runs on someone's own machine, where
+// other programs fill the disk.
+bool KeepsTopicsOnAFullDisk(const StoreOptions& options) {
+  return !options.delete_unexpired && options.disk_ratio_base_bytes > 0;
+}
+
 }  // namespace
 
 Result<std::vector<int>> ParseDeleteHours(std::string_view text) {
@@ -106,6 +113,7 @@ LogUsage Retention::Usage() const {
     usage.limit_option = options.disk_ratio_force <= options.disk_ratio_reject ? "diskSpaceCleanForciblyRatio"
                                                                                : "diskSpaceWarningLevelRatio";
   }
+  if (KeepsTopicsOnAFullDisk(options)) usage.limit_option = "diskRatioBaseBytes";
   if (const int64_t limit = SizeLimit(); limit > 0 && limit < usage.bytes_max) {
     usage.bytes_max = limit;
     usage.limit_option = "retentionBytes";
@@ -293,12 +301,7 @@ bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
   return !deps_.topics.HasScanned(segment.end()) || deps_.topics.HolderBelow(segment.end()).has_value();
 }
 
-// Turning off delete_unexpired is not enough, because one topic's attribute must not make a shared broker
-// reject the sends of all topics. A broker that also goes by free bytes runs on someone's own machine, where
-// other programs fill the disk.
-bool Retention::OverridesTopics() const {
-  return nearly_full_ && (deps_.options.delete_unexpired || deps_.options.disk_ratio_base_bytes == 0);
-}
+bool Retention::OverridesTopics() const { return nearly_full_ && !KeepsTopicsOnAFullDisk(deps_.options); }
 
 bool Retention::IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const {
   return segment.end() <= archived_end && !deps_.catalogs.AnyInLightQueues();

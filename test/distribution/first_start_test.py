@@ -85,7 +85,8 @@ def standalone_broker_is_ready(site):
 @case
 def standalone_broker_goes_by_free_bytes_unless_a_ratio_is_set(site):
     for settings, base, deletes in (((), str(20 << 30), "false"),
-                                    (("diskMaxUsedSpaceRatio=80",), "0", "true"),
+                                    (("diskMaxUsedSpaceRatio=80",), "0", "false"),
+                                    (("diskSpaceCleanForciblyRatio=80",), "0", "true"),
                                     (("cleanFileForciblyEnable=true",), str(20 << 30), "true")):
         site.standalone(*settings)
         assert (site.option("diskRatioBaseBytes"), site.option("cleanFileForciblyEnable")) == (base, deletes)
@@ -109,8 +110,14 @@ def one_command_leaves_level_one_and_offsets_carry_over(site):
 
     site.standalone()
     assert "run mqadmin raiseFormatLevel --level 2" in site.admin(*LITE_PARENT, code=1)
+    site.admin("updateTopic", *CLUSTER, "-t", "later")
+    site.admin("produce", "-t", "later", "-p", "INNER_MULTI_DISPATCH=%LMQ%unchecked", "--deliver-after", "2s",
+               feed="a\n")
     site.admin("raiseFormatLevel", "--level", "2", "--yes")
     site.use_lite_topic()
+    site.admin("consume", "-t", "later", "--from", "first", "-c", "1")
+    light_queue = site.admin("topicStatus", "-t", "%LMQ%unchecked", "-c", "later")
+    assert re.search(r"(?m)^broker-a +0 +0 +0", light_queue), light_queue
     site.standalone()
     assert site.lag() == 1
     site.use_lite_topic()
@@ -159,6 +166,9 @@ def sample_cluster_keeps_level_one_even_after_losing_its_data(site):
         shutil.rmtree(data)
     site.start_cluster("2m-2s-async")
     assert site.levels() == {"1"}
+    # A failed start does not count as the first.
+    site.run("cluster.sh", "start", "2m-2s-async", "--dir", "new", code=1,
+             environment={"ORBITMQ_SET_MISSPELT": "1"})
     site.start_cluster("2m-2s-async", "--dir", "new")
     assert site.levels() == {"2"}
 

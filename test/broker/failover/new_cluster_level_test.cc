@@ -87,6 +87,17 @@ TEST_F(NewClusterLevelTest, ResetControllers_RaiseNothing) {
   ExpectLevel(1);
 }
 
+TEST_F(NewClusterLevelTest, ResetControllers_BrokersHaveRunSinceTheyWereEmpty_RaiseNothing) {
+  for (auto& broker : brokers_) ReplaceDisk(*broker);
+  StartAll();
+  Kill(controller_);
+  ReplaceDisk(controller_);
+  controller_.Start();
+  RunSeconds(20);
+  ExpectLevel(1);
+  EXPECT_EQ(GroupState().in_sync_replicas.size() + GroupState().not_in_sync_replicas.size(), 3u);
+}
+
 TEST_F(NewClusterLevelTest, OneBrokerHasData_RaisesNothing) {
   ReplaceDisk(controller_);
   ReplaceDisk(*brokers_[0]);

@@ -123,6 +123,9 @@ std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionB
     if (longer && topic.oldest_age_ms && needed_bytes(topic) > bytes_max) at_risk.push_back(topic);
     if (topic.held_bytes > 0) holding.push_back(topic);
   }
+  const std::string outcome = broker.limit_option == "diskRatioBaseBytes"
+                                  ? "the disk is nearly full"
+                                  : StrCat(Printable(broker.limit_option), " deletes its messages");
   std::vector<RetentionFinding> findings;
   std::string more = KeepLargestTopics(at_risk, &RetentionEntry::reserve_hours);
   for (const RetentionEntry& topic : at_risk) {
@@ -130,8 +133,8 @@ std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionB
         {true,
          StrCat("topic ", Printable(topic.topic), " needs ", RetentionSizeText(needed_bytes(topic)),
                 " of commit log for reserve.time=", topic.reserve_hours, " at ",
-                RetentionSizeText(bytes_per_hour), " per hour, but ", Printable(broker.limit_option),
-                " deletes its messages when the log reaches ", RetentionSizeText(bytes_max), "; it has ",
+                RetentionSizeText(bytes_per_hour), " per hour, but ", outcome, " when the log reaches ",
+                RetentionSizeText(bytes_max), "; it has ",
                 RetentionSizeText(static_cast<double>(broker.log_bytes)),
                 &topic == &at_risk.back() ? more : ""),
          "add disk space or raise that limit, lower reserve.time with mqadmin updateTopic, or move the topic "
