@@ -9,7 +9,6 @@ import subprocess
 from . import wire
 from .ports import free_ports
 from .process import Process
-from .sandbox import SHARED_DISK
 from .waiting import until
 
 BOOT_SECONDS, STOP_SECONDS = 180, 20
@@ -143,8 +142,7 @@ class Servers:
 
     def _launch(self, name, main, arguments, exports=()):
         if (name == 'namesrv' and self.namesrv_kind or self.kind) == 'ours':
-            own = [SHARED_DISK] if name == 'broker' else []
-            return launch(name, [os.path.join(self.build, 'bin', 'mq' + name), *arguments, *own], self.work)
+            return launch(name, [os.path.join(self.build, 'bin', 'mq' + name)] + arguments, self.work)
         home = ['-Drocketmq.home.dir=.', '-Duser.home=.', '-Drocketmq.log.root.level=WARN']
         flags = self.broker_jvm if name == 'broker' else self.namesrv_jvm
         command = ['java', *JVM, *home, *exports, *flags, '-cp', self.peers + '/java-5.5.0/*', main]

@@ -20,6 +20,7 @@ from interop.context import SHORT_DELAYS
 from interop.suite_c_api import Cases, run_concurrently
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
+DISK = {'diskRatioBaseBytes': 20 << 30}  # It may be large and nearly full.
 HEADERS = sorted((ROOT / 'client/c/include/rocketmq').glob('*.h'))
 
 
@@ -80,7 +81,7 @@ def tls_settings(work):
 
 
 def without_slave(build, work):
-    pair = servers.Servers('ours', build, None, work, conf={'brokerRole': 'SYNC_MASTER'}).start()
+    pair = servers.Servers('ours', build, None, work, conf=DISK | {'brokerRole': 'SYNC_MASTER'}).start()
     try:
         Cases(build, pair, work, 'cpp').run_c('without-slave')
     finally:
@@ -97,7 +98,8 @@ def main():
     report.case('each header compiles as C++17', headers, compiler, 'c++', 'c++17')
     with tempfile.TemporaryDirectory(prefix='orbitmq-c-api-') as work:
         tls = tls_settings(work)
-        pair = servers.Servers('ours', build, None, work, conf=SHORT_DELAYS | tls, namesrv_conf=tls).start()
+        conf = DISK | SHORT_DELAYS | tls
+        pair = servers.Servers('ours', build, None, work, conf=conf, namesrv_conf=tls).start()
         try:
             cases = Cases(build, pair, work)
             classes = Cases(build, pair, work, 'cpp')
