@@ -217,7 +217,8 @@ command_of() {
   # The members share this machine's disk with other programs, as a standalone broker does.
   [ -n "$(option_of "$home/broker.conf" 'disk[A-Za-z]*Ratio[A-Za-z]*')" ] ||
     broker+=",diskRatioBaseBytes=$((20 << 30))"
-  [ -n "$(option_of "$home/broker.conf" '[a-zA-Z]*Forcibly[A-Za-z]*')" ] ||
+  [ -n "$(option_of "$home/broker.conf" cleanFileForciblyEnable)" ] ||
+    [ -n "$(option_of "$home/broker.conf" diskSpaceCleanForciblyRatio)" ] ||
     broker+=",cleanFileForciblyEnable=false"
   if runs_controller "$1"; then
     at+=",controllerDLegerPeers=$(controller_peers),controllerStorePath=$home/controller"
