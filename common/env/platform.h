@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 
+#include <array>
 #include <cstdint>
 #include <ctime>
 #include <optional>
@@ -20,6 +21,10 @@
 #endif
 
 namespace orbitmq {
+
+// The system's CA bundle on Debian, RHEL and SUSE. The tarball's OpenSSL and libcurl know only Debian's.
+inline constexpr std::array kSystemCaBundles = {"/etc/ssl/certs/ca-certificates.crt",
+                                                "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"};
 
 // Names the calling thread for debuggers and profilers. Only the first 15 characters are used.
 void SetThreadName(const std::string& name);

@@ -8,6 +8,7 @@
 
 #include "common/base/strings.h"
 #include "common/env/async.h"
+#include "common/env/platform.h"
 #include "remoting/s3/s3_credentials.h"
 
 namespace orbitmq::net {
@@ -180,9 +181,7 @@ class S3Store final : public ObjectStore {
 
 Result<std::string> ChooseCaFile(FileSystem& files, const std::string& configured) {
   if (configured.empty()) {
-    // The tarball's libcurl knows only Debian's location.
-    for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
-                             "/etc/ssl/ca-bundle.pem"}) {
+    for (const char* path : kSystemCaBundles) {
       if (files.Exists(path)) return std::string(path);
     }
     return configured;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -64,10 +65,21 @@ Status LoadIdentity(SSL_CTX* context, const TlsOptions& options) {
   return status;
 }
 
+void LoadSystemTrust(SSL_CTX* context) {
+  SSL_CTX_set_default_verify_paths(context);
+  struct stat info {};
+  const bool has_own_store = stat(X509_get_default_cert_dir(), &info) == 0 ||
+                             std::getenv(X509_get_default_cert_file_env()) != nullptr ||
+                             std::getenv(X509_get_default_cert_dir_env()) != nullptr;
+  for (const char* path : kSystemCaBundles) {
+    if (has_own_store || SSL_CTX_load_verify_locations(context, path, nullptr) == 1) break;
+  }
+  ERR_clear_error();
+}
+
 Status LoadTrust(SSL_CTX* context, const TlsOptions& options) {
   if (options.trusted_ca_path.empty()) {
-    SSL_CTX_set_default_verify_paths(context);
-    ERR_clear_error();
+    LoadSystemTrust(context);
     return Status::Ok();
   }
   if (SSL_CTX_load_verify_locations(context, options.trusted_ca_path.c_str(), nullptr) != 1)
