@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/broker_tables.h"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -115,14 +114,13 @@ Status BrokerTables::PrepareDataDirectory(FileSystem& files, const BrokerOptions
   if (Status supported = CheckContentIsSupported(files, options); !supported.ok()) return supported;
   if (Status enabled = CheckLiteTopicsAreEnabled(files, options); !enabled.ok()) return enabled;
   const std::string config = store::PathOf(options.store_path_root_dir, store::StoreFile::kConfigDirectory);
-  const std::string log = CommitLogDirectory(options);
   const bool may_be_missing = options.accept_missing || StaysSlave(options);
-  if (!may_be_missing && !files.Exists(config) && files.Exists(log)) {
-    const auto listed = files.List(log);
-    if (!listed.ok()) return listed.status();
-    if (!std::ranges::all_of(*listed, &DirEntry::is_directory)) {
+  if (!may_be_missing && !files.Exists(config)) {
+    const Result<bool> has_log = HasCommitLog(files, options);
+    if (!has_log.ok()) return has_log.status();
+    if (*has_log) {
       return {StatusCode::kNotFound,
-              StrCat(config, " is missing, but ", log,
+              StrCat(config, " is missing, but ", CommitLogDirectory(options),
                      " contains a log, so topics, groups and consumer offsets may have been lost. Check that "
                      "the storePathRootDir disk is mounted, or restore config/ from a backup; to start "
                      "without them, run mqbroker --accept-missing")};

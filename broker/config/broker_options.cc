@@ -344,10 +344,10 @@ void AddClients(Rows& rows) {
            "removeExpiredLmqFiles", Reload::kNo,
            "Removes the files of light queues whose messages have all expired. Their offsets are then kept "
            "only in a checkpoint that Apache's broker does not read."),
-       BoolOption<&B::enable_lmq>("enableLmq", Reload::kNo,
-                                  "Whether to enable light message queues and lite topics. Set it on the "
-                                  "slaves as well. If neither this "
-                                  "nor enableMultiDispatch is set, both are true from format level 2 on."),
+       BoolOption<&B::enable_lmq>(
+           "enableLmq", Reload::kNo,
+           "Whether to enable light message queues and lite topics. Set it on the slaves as well. If neither "
+           "this nor enableMultiDispatch is set, both are true from format level 2 on."),
        BoolOption<&B::enable_multi_dispatch>(
            "enableMultiDispatch", Reload::kNo,
            "Required for light message queues; must have the same value as enableLmq."),
@@ -499,8 +499,7 @@ void AddRetention(Rows& rows) {
            "cleanFileForciblyEnable", Reload::kNo,
            "Whether unexpired segments may be deleted above diskSpaceCleanForciblyRatio. If false, the "
            "broker keeps them and rejects sends when the disk fills up. With --standalone, the default is "
-           "false "
-           "unless that ratio is set."),
+           "false unless that ratio is set."),
        IntOption<&B::disk_space_warning_level_ratio>(
            "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
            "Disk usage, in percent, above which the broker rejects sends."),

@@ -257,6 +257,8 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options);
 
 // The directory that holds the commit log segments.
 std::string CommitLogDirectory(const BrokerOptions& options);
+// Whether that directory exists and has a file. Errors: those of FileSystem::List. Blocks.
+Result<bool> HasCommitLog(FileSystem& files, const BrokerOptions& options);
 std::string AuditLogPath(const BrokerOptions& options);
 
 // The CRC setting for every RecordDraft of this broker.

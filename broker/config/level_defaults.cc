@@ -16,10 +16,8 @@ bool IsUnused(FileSystem& files, const BrokerOptions& options) {
   for (const auto file : {kFormatLevel, kGroups, kConsumerOffsets, kLightQueueOffsets}) {
     if (files.Exists(store::PathOf(options.store_path_root_dir, file))) return false;
   }
-  const std::string log = CommitLogDirectory(options);
-  if (!files.Exists(log)) return true;
-  const auto listed = files.List(log);  // A mount point has lost+found.
-  return listed.ok() && std::ranges::all_of(*listed, &DirEntry::is_directory);
+  const Result<bool> has_log = HasCommitLog(files, options);
+  return has_log.ok() && !*has_log;
 }
 
 }  // namespace

@@ -191,8 +191,8 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.segment_bytes = options.mapped_file_size_commit_log;
   store.queue_file_units = (options.mapped_file_size_consume_queue + 19) / 20;
   store.batch_queue_file_units = (options.mapped_file_size_batch_queue + 45) / 46;
-  store.light_queues = options.enable_lmq;
-  store.light_queues_turned_on = options.level_enables_lmq;
+  if (options.level_enables_lmq) store.has_light_queues = options.level_enables_lmq;
+  if (options.enable_lmq) store.has_light_queues = [] { return true; };
   store.remove_expired_light_queues = options.remove_expired_lmq_files;
   store.index_slots = options.max_hash_slot_num;
   store.index_entries = options.max_index_num;
@@ -231,6 +231,14 @@ std::string AuditLogPath(const BrokerOptions& options) {
 std::string CommitLogDirectory(const BrokerOptions& options) {
   return store::PathOf(options.store_path_root_dir, store::StoreFile::kCommitLog,
                        options.store_path_commit_log);
+}
+
+Result<bool> HasCommitLog(FileSystem& files, const BrokerOptions& options) {
+  const std::string directory = CommitLogDirectory(options);
+  if (!files.Exists(directory)) return false;
+  const auto listed = files.List(directory);
+  if (!listed.ok()) return listed.status();
+  return !std::ranges::all_of(*listed, &DirEntry::is_directory);  // A mount point has lost+found.
 }
 
 }  // namespace orbitmq::broker

@@ -88,9 +88,8 @@ const OptionTable<ControllerOptions>& ControllerOptionTable() {
        IntOption<&C::new_cluster_brokers>(
            "newClusterBrokers", {0, 1000}, Reload::kNo,
            "The number of brokers in the cluster's first installation, or 0. Once that many have registered, "
-           "the "
-           "cluster's first leader raises the format level to their initialFormatLevel, provided that every "
-           "broker has started on an empty directory.")},
+           "the cluster's first leader raises the format level to their initialFormatLevel, provided that "
+           "every broker has started on an empty directory.")},
       kIgnoredControllerKeys, kRejectedControllerKeys);
   return table;
 }

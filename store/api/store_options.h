@@ -76,7 +76,6 @@ struct StoreOptions {
   bool in_sync_replicas_adapt = false;                 // enableAutoInSyncReplicas
   Duration replica_timeout = std::chrono::seconds(3);  // slaveTimeout
   std::vector<Duration> delay_levels;       // messageDelayLevel; for delivery times in the schedule topic
-  bool light_queues = false;                // enableLmq
   int64_t batch_queue_file_units = 300000;  // mapperFileSizeBatchConsumeQueue / 46
   // Whether a topic has queue.type=BatchCQ. Recovery and dispatch call it for each new queue. Null = no batch
   // topics.
@@ -89,10 +88,8 @@ struct StoreOptions {
     LogOffset record;
   };
   std::vector<RemovedQueueEnd> removed_queue_ends{};
-  // Optional. Turns light queues on while the store runs, and must then stay true. Called on any thread.
-  std::function<bool()> light_queues_turned_on{};
-
-  bool HasLightQueues() const { return light_queues || (light_queues_turned_on && light_queues_turned_on()); }
+  // enableLmq. It may become true while the store runs, and must then stay true. Called on any thread.
+  std::function<bool()> has_light_queues = [] { return false; };
 };
 
 }  // namespace orbitmq::store

@@ -383,7 +383,7 @@ void Recovery::HidePurgedAndExpired() {
 }
 
 Status Recovery::FinishDeletions() {
-  if (deps_.options.HasLightQueues() && source_ == Source::kExact && !deps_.deleted.empty()) {
+  if (deps_.options.has_light_queues() && source_ == Source::kExact && !deps_.deleted.empty()) {
     if (Status s = deps_.queues.FindFilesToDiscard(); !s.ok()) return s;
   }
   for (const std::string& topic : deps_.deleted.Topics()) {

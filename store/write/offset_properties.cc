@@ -33,7 +33,7 @@ struct OffsetPropertyEncoder {
   // Returns the value of INNER_MULTI_QUEUE_OFFSET. Removes the lite queues of other topics from `properties`.
   Result<std::string> AllocateLmqOffsets(const MessageView& record, std::string& properties) {
     std::string list;
-    if (!options.HasLightQueues() || IsRetryOrDeadLetter(record.topic, record.properties)) return list;
+    if (!options.has_light_queues() || IsRetryOrDeadLetter(record.topic, record.properties)) return list;
     auto queues = LightQueuesOf(record.properties);
     if (!queues.ok()) return list;  // A copy of a message accepted while light queues were disabled.
     const auto foreign = [&record](std::string_view name) { return !MayEnterLightQueue(record.topic, name); };

@@ -58,7 +58,7 @@ QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record) {
   for (const LightQueuePosition& position : LightQueuePositionsOf(record)) {
     // A replica that lacks the option can still be elected, and would then restart the lite topics at offset
     // 0.
-    if (!options_.HasLightQueues() && ParentOrSelf(position.queue) != record.topic) continue;
+    if (!options_.has_light_queues() && ParentOrSelf(position.queue) != record.topic) continue;
     if (enter(position.queue, 0, position.offset)) result.lmq_positions.push_back(position);
   }
   if (IsSendForbiddenTopic(record.topic)) ReserveLightQueues(record);
@@ -68,7 +68,7 @@ QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record) {
 // A delayed or half message enters its light queues on delivery, which no limit may prevent. They must
 // therefore count towards maxLightQueues until then, also after a restart and on a promoted slave.
 void QueueBuilder::ReserveLightQueues(const MessageView& record) {
-  if (!options_.HasLightQueues()) return;
+  if (!options_.has_light_queues()) return;
   const auto names = LightQueuesOf(record.properties);
   if (!names.ok() || names->empty() || IsRetryOrDeadLetter(record.topic, record.properties)) return;
   for (const std::string_view name : *names) {

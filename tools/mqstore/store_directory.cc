@@ -70,7 +70,8 @@ Status FindQueueUnits(FileSystem& files, const std::string& root, int64_t unit_b
 }
 
 Status FindQueueShapes(FileSystem& files, store::StoreOptions& options) {
-  options.light_queues = true;  // Safe: only records stored with enableLmq have light queue offsets.
+  // Safe: only records stored with enableLmq have light queue offsets.
+  options.has_light_queues = [] { return true; };
   const std::string table = store::PathOf(options.root, store::StoreFile::kTopics);
   options.is_batch_topic = [topics = proto::ReadBatchTopics(files, table)](std::string_view topic) {
     return topics.contains(topic);

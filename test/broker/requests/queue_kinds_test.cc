@@ -198,7 +198,7 @@ TEST_F(QueueKindsTest, Lmq_EnabledLater_KeepsTheOffsetsOfAllGroups) {
 
 TEST(OffsetPropertiesTest, TooManyQueues_RejectsNewOnesWithoutCreatingAny) {
   store::StoreOptions options;
-  options.light_queues = true;
+  options.has_light_queues = [] { return true; };
   const std::string properties = PropertiesFromMap({{kMultiDispatch, "%LMQ%a,%LMQ%b"}});
   RecordFields fields;
   fields.topic = "T";
@@ -218,7 +218,7 @@ TEST(OffsetPropertiesTest, TooManyQueues_RejectsNewOnesWithoutCreatingAny) {
 TEST(OffsetPropertiesTest, FailedWrite_LeavesNoGapInALightQueue) {
   const auto plan = std::make_shared<store::FaultyFiles::Plan>();
   store::FaultyHarness harness(plan);
-  harness.options.light_queues = true;
+  harness.options.has_light_queues = [] { return true; };
   harness.Open();
   RecordDraft draft;
   draft.offsets_in_properties = true;

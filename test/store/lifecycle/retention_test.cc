@@ -125,7 +125,8 @@ class ExpiredLightQueueTest : public RetentionTest, public testing::WithParamInt
 
 TEST_P(ExpiredLightQueueTest, FilesAreRemoved_OffsetsContinue) {
   options.delete_when = "";
-  options.light_queues = options.remove_expired_light_queues = true;
+  options.has_light_queues = [] { return true; };
+  options.remove_expired_light_queues = true;
   Open();
   for (int i = 0; i < 3; ++i) AppendTo("%LMQ%idle,%LMQ%busy", "old");
   WriteSegments(3);

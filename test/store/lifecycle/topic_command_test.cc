@@ -121,7 +121,9 @@ TEST_F(TopicCommandTest, DiskTooFullForSends_DeletionWithoutRecordSucceeds) {
 
 class LiteQueueTest : public TopicCommandTest {
  protected:
-  LiteQueueTest() { options.light_queues = true; }
+  LiteQueueTest() {
+    options.has_light_queues = [] { return true; };
+  }
   static TestMessage To(std::string_view name, const std::string& body, const std::string& parent = "T") {
     return {.topic = parent,
             .body = body,
@@ -148,7 +150,8 @@ class LiteQueueTest : public TopicCommandTest {
   void ExpectOnFollowerAndAfterEveryRecovery(const std::string& expected) {
     EXPECT_EQ(Describe(*this), expected);
     StoreHarness follower(2);
-    follower.options.follower = follower.options.light_queues = true;
+    follower.options.follower = true;
+    follower.options.has_light_queues = [] { return true; };
     follower.Open();
     ReplicateLog(*this, follower);
     EXPECT_EQ(Describe(follower), expected);

@@ -28,7 +28,7 @@ class CorruptUnitTest : public StoreHarness, public testing::TestWithParam<Queue
   void SetUp() override {
     options.segment_bytes = 4096;
     options.batch_queue_file_units = options.queue_file_units;
-    options.light_queues = true;
+    options.has_light_queues = [] { return true; };
     Open();
     for (int i = 0; i < kRecords; ++i) {
       if (i % kRecordsPerSegment == 0) AppendPadded({.topic = "other"});
