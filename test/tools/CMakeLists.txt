@@ -26,11 +26,11 @@ orbitmq_test(NAME mqadmin_test
   DEPS mqadmin_parts remoting common temp_directory)
 orbitmq_test(NAME load_test SRCS load/load_generator_test.cc DEPS load sim)
 
-orbitmq_script_test(NAME mqstore_program LABEL e2e-long
+orbitmq_script_test(NAME mqstore_program LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqstore_program_test.py"
           "${PROJECT_BINARY_DIR}/bin" "${PROJECT_SOURCE_DIR}/test/golden/store"
   TARGETS mqstore mqbroker store_bench)
-orbitmq_script_test(NAME mqstore_backup LABEL e2e
+orbitmq_script_test(NAME mqstore_backup LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqstore_backup_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqstore mqadmin mqnamesrv mqbroker mqcontroller)
@@ -38,84 +38,84 @@ orbitmq_script_test(NAME big_store_slice LABEL e2e-long
   COMMAND Python3::Interpreter "${PROJECT_SOURCE_DIR}/bench/big_store.py"
           --build "${PROJECT_BINARY_DIR}" --slice
   TARGETS mqbroker store_bench mqperf)
-orbitmq_script_test(NAME mqadmin_can_stop LABEL e2e-long
+orbitmq_script_test(NAME mqadmin_can_stop LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_can_stop_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_test_program(NAME group_member SRCS group_member.cc LIBS OrbitMQ::client)
-orbitmq_script_test(NAME mqadmin_program LABEL e2e
+orbitmq_script_test(NAME mqadmin_program LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_program_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker group_member)
-orbitmq_script_test(NAME mqadmin_access LABEL e2e
+orbitmq_script_test(NAME mqadmin_access LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_access_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker mqperf)
-orbitmq_script_test(NAME mqadmin_cluster_users LABEL e2e-long
+orbitmq_script_test(NAME mqadmin_cluster_users LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_cluster_users_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_controller LABEL e2e
+orbitmq_script_test(NAME mqadmin_controller LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_controller_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_networks LABEL e2e-long
+orbitmq_script_test(NAME mqadmin_networks LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_networks_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_unsaved LABEL e2e
+orbitmq_script_test(NAME mqadmin_unsaved LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_unsaved_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_faults LABEL e2e-long
+orbitmq_script_test(NAME mqadmin_faults LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_faults_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_offsets LABEL e2e
+orbitmq_script_test(NAME mqadmin_offsets LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_offsets_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker group_member)
-orbitmq_script_test(NAME mqadmin_options LABEL e2e
+orbitmq_script_test(NAME mqadmin_options LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_options_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_redelivery LABEL e2e
+orbitmq_script_test(NAME mqadmin_redelivery LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_redelivery_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker group_member)
-orbitmq_script_test(NAME mqadmin_lite LABEL e2e
+orbitmq_script_test(NAME mqadmin_lite LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_lite_test.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_drain LABEL e2e
+orbitmq_script_test(NAME mqadmin_drain LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_drain_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_test_program(NAME scale_out_clients SRCS scale_out_clients.cc LIBS OrbitMQ::client)
-orbitmq_script_test(NAME mqadmin_extend LABEL e2e-long
+orbitmq_script_test(NAME mqadmin_extend LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_extend_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker scale_out_clients)
-orbitmq_script_test(NAME mqadmin_retention LABEL e2e
+orbitmq_script_test(NAME mqadmin_retention LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_retention_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_quotas LABEL e2e
+orbitmq_script_test(NAME mqadmin_quotas LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_quotas_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_timers LABEL e2e
+orbitmq_script_test(NAME mqadmin_timers LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_timers_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker mqstore)
-orbitmq_script_test(NAME mqadmin_tls LABEL e2e
+orbitmq_script_test(NAME mqadmin_tls LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_tls_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
-orbitmq_script_test(NAME mqadmin_certificate LABEL e2e
+orbitmq_script_test(NAME mqadmin_certificate LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_certificate_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker mqcontroller)
-orbitmq_script_test(NAME mqadmin_terminal LABEL e2e-long
+orbitmq_script_test(NAME mqadmin_terminal LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_terminal_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
