@@ -18,6 +18,8 @@
 
 #include <spawn.h>
 
+#include "common/env/open_descriptors.h"
+
 namespace orbitmq::client {
 namespace {
 
@@ -75,7 +77,7 @@ Result<pid_t> Spawn(const std::vector<std::string>& arguments, std::initializer_
   posix_spawn_file_actions_init(&actions);
   int next = 0;
   for (const int descriptor : descriptors) posix_spawn_file_actions_adddup2(&actions, descriptor, next++);
-  posix_spawn_file_actions_addclosefrom_np(&actions, next);
+  for (const int other : OpenDescriptorsFrom(next)) posix_spawn_file_actions_addclose(&actions, other);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t signals;

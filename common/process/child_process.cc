@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -18,6 +19,7 @@
 #include <system_error>
 
 #include "common/base/strings.h"
+#include "common/env/open_descriptors.h"
 
 namespace orbitmq::process {
 namespace {
@@ -42,21 +44,23 @@ std::vector<char*> InheritedEnvironment() {
 
 // Runs between fork and exec, so it may only use async-signal-safe functions. posix_spawn cannot replace it,
 // because it has no way to request the parent-death signal.
-[[noreturn]] void BecomeChild(pid_t parent, int output, char* const* argv, char* const* envp) {
+[[noreturn]] void BecomeChild(pid_t parent, int output, const std::vector<int>& others, char* const* argv,
+                              char* const* envp) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != parent) _exit(1);  // The parent died before the previous line.
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     dup2(output, stream);
     fcntl(stream, F_SETFD, 0);  // dup2 keeps close-on-exec if `output` is this stream.
   }
-  closefrom(STDERR_FILENO + 1);
+  for (const int other : others) close(other);
   setsid();  // Ctrl-C must reach only the parent, which then stops the child.
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
   execve(argv[0], argv, envp);
+  // The servers never call setlocale, so strerror neither allocates nor waits for a lock.
   for (const char* text :
-       {"cannot run ", static_cast<const char*>(argv[0]), ": ", strerrordesc_np(errno), "\n"})
+       std::array<const char*, 5>{"cannot run ", argv[0], ": ", std::strerror(errno), "\n"})
     (void)!write(STDERR_FILENO, text, std::strlen(text));
   _exit(1);
 }
@@ -85,8 +89,9 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::Start(Env& env, const std::s
   child->output_ = ends[0];
   std::signal(SIGCHLD, SIG_DFL);  // If it was inherited as ignored, the kernel would reap the child.
   const pid_t parent = getpid();
+  const std::vector<int> others = OpenDescriptorsFrom(STDERR_FILENO + 1);
   child->pid_ = fork();
-  if (child->pid_ == 0) BecomeChild(parent, ends[1], argv.data(), envp.data());
+  if (child->pid_ == 0) BecomeChild(parent, ends[1], others, argv.data(), envp.data());
   const int fork_error = errno;
   close(ends[1]);
   if (child->pid_ < 0) return CannotStart(path, fork_error);
