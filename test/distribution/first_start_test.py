@@ -158,6 +158,16 @@ def sample_cluster_is_ready_and_fails_over(site):
 
 
 @case
+def sample_cluster_ignores_other_options_about_forced_deletion(site):
+    files = site.workdir / "apache"
+    files.mkdir()
+    (files / "broker-a.properties").write_text("brokerName=broker-a\ndestroyMapedFileIntervalForcibly=1000\n")
+    site.start_cluster(str(files))
+    config = site.admin("getBrokerConfig", *CLUSTER)
+    assert re.search(r"(?m)^cleanFileForciblyEnable\s*=\s*false", config), config
+
+
+@case
 def sample_cluster_keeps_level_one_even_after_losing_its_data(site):
     site.start_cluster("2m-2s-async", "--format-level", "1")
     assert site.levels() == {"1"}
