@@ -7,7 +7,7 @@ FROM ${BASE_IMAGE} AS build
 WORKDIR /src
 # A layer of its own, so that a change to the sources does not install the packages again.
 COPY cmake/deps.sh cmake/progress.sh cmake/
-RUN ["bash", "-c", ". cmake/deps.sh && orbitmq_install_packages tarball"]
+RUN ["bash", "-c", ". cmake/deps.sh && orbitmq_install_packages image"]
 COPY . .
 ENV CCACHE_DISABLE=1
 RUN cmake --preset release && cmake --build build/release --target server tools && \

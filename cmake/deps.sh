@@ -7,9 +7,10 @@
 . "$(dirname "${BASH_SOURCE[0]}")/progress.sh"
 
 # Package sets: "build" for the servers, tools and SDK; "test" adds the core test suite; "all" adds the
-# other suites; "docs" adds the documentation site to "build"; "tarball" adds the tarball's tools to "build";
-# "arm64" adds the cross compiler and the emulator to "tarball"; "release" adds the other artifacts' tools to
-# "arm64"; "platforms" adds other compilers to "all"; "soak" adds the soak campaign's tools to "test".
+# other suites; "docs" adds the documentation site to "build"; "image" adds what pack.py needs to "build";
+# "tarball" adds the tools that build its libraries to "image"; "arm64" adds the emulator to "tarball";
+# "release" adds the other artifacts' tools to "arm64"; "platforms" adds other compilers to "all"; "soak" adds
+# the soak campaign's tools to "test".
 # Tools are listed as "command package". A tool is present if the command is in PATH, however it was
 # installed.
 ORBITMQ_BUILD_TOOLS=(
@@ -24,9 +25,13 @@ ORBITMQ_EXTENDED_TOOLS=(
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
   "node nodejs" "npm npm" "shellcheck shellcheck" "clang-format-14 clang-format-14"
 )
-ORBITMQ_TARBALL_TOOLS=("patchelf patchelf")
-ORBITMQ_ARM64_TOOLS=("aarch64-linux-gnu-g++ g++-aarch64-linux-gnu" "qemu-aarch64 qemu-user")
-ORBITMQ_RELEASE_TOOLS=("openssl openssl" "buildah buildah" "dpkg-shlibdeps dpkg-dev" "file file")
+ORBITMQ_IMAGE_TOOLS=("patchelf patchelf")
+ORBITMQ_TARBALL_TOOLS=(
+  "dpkg-source dpkg-dev" "make make" "autoreconf autoconf" "automake automake" "libtoolize libtool"
+  "pip3 python3-pip"
+)
+ORBITMQ_ARM64_TOOLS=("qemu-aarch64 qemu-user")
+ORBITMQ_RELEASE_TOOLS=("openssl openssl" "buildah buildah" "file file")
 # Libraries are checked by package name.
 ORBITMQ_BUILD_LIBRARIES=(
   libevent-dev rapidjson-dev libssl-dev zlib1g-dev liblz4-dev libzstd-dev libdeflate-dev libgflags-dev
@@ -53,23 +58,25 @@ fi
 # orbitmq_package_set SET: prints a line "command package" for each tool, and "package" for each library.
 orbitmq_package_set() {
   local tools=("${ORBITMQ_BUILD_TOOLS[@]}") libraries=("${ORBITMQ_BUILD_LIBRARIES[@]}")
-  if [ "$1" = docs ]; then
-    libraries+=("${ORBITMQ_DOCS_PACKAGES[@]}")
-  elif [ "$1" = tarball ]; then
-    tools+=("${ORBITMQ_TARBALL_TOOLS[@]}")
-  elif [ "$1" = arm64 ]; then
-    tools+=("${ORBITMQ_TARBALL_TOOLS[@]}" "${ORBITMQ_ARM64_TOOLS[@]}")
-  elif [ "$1" = release ]; then
-    tools+=("${ORBITMQ_TARBALL_TOOLS[@]}" "${ORBITMQ_ARM64_TOOLS[@]}" "${ORBITMQ_RELEASE_TOOLS[@]}")
-  elif [ "$1" != build ]; then
-    tools+=("${ORBITMQ_TEST_TOOLS[@]}")
-    libraries+=("${ORBITMQ_TEST_LIBRARIES[@]}")
-  fi
-  [[ ! $1 =~ ^(tarball|arm64|release)$ ]] || libraries+=(ca-certificates) # For the image.
+  case $1 in
+    build) ;;
+    docs) libraries+=("${ORBITMQ_DOCS_PACKAGES[@]}") ;;
+    release) tools+=("${ORBITMQ_RELEASE_TOOLS[@]}") ;&
+    arm64) tools+=("${ORBITMQ_ARM64_TOOLS[@]}") ;&
+    tarball) tools+=("${ORBITMQ_TARBALL_TOOLS[@]}") ;&
+    image)
+      tools+=("${ORBITMQ_IMAGE_TOOLS[@]}")
+      libraries+=(ca-certificates)
+      ;;
+    *)
+      tools+=("${ORBITMQ_TEST_TOOLS[@]}")
+      libraries+=("${ORBITMQ_TEST_LIBRARIES[@]}")
+      ;;
+  esac
   [ "$1" != soak ] || libraries+=("${ORBITMQ_SOAK_PACKAGES[@]}")
   [ "$1" != platforms ] || libraries+=("${ORBITMQ_PLATFORM_PACKAGES[@]}")
   if [ "$1" = all ] || [ "$1" = platforms ]; then
-    tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_TARBALL_TOOLS[@]}")
+    tools+=("${ORBITMQ_EXTENDED_TOOLS[@]}" "${ORBITMQ_IMAGE_TOOLS[@]}")
     libraries+=("${ORBITMQ_EXTENDED_LIBRARIES[@]}" "${ORBITMQ_EXTENDED_SERVERS[@]}")
   fi
   printf '%s\n' "${tools[@]}" "${libraries[@]}"

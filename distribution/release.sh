@@ -12,7 +12,7 @@ Writes the tarballs, images, SBOMs, Debian packages, Helm chart and signed check
 
   --key FILE       the private key to sign with: ECDSA or RSA, in PEM format
   --tag TAG        fail unless TAG is "v" followed by the project's version
-  --tarball-only   write only this machine's tarball, SBOM and image build context, unsigned, to build/dist
+  --tarball-only   write only the amd64 tarball, SBOM and image build context, unsigned, to build/dist
   --arm64          with --tarball-only: cross-build for arm64, and test the result under qemu-user
   CMAKE_ARGUMENT   passed to CMake, for example -DCMAKE_CXX_FLAGS_RELEASE=-O0
 
@@ -23,7 +23,7 @@ END
 fail() { echo "error: $*" >&2 && exit 1; }
 usage_error() { echo "error: $*" >&2 && usage >&2 && exit 2; }
 
-key='' tag='' architecture='' tarball_only=false
+key='' tag='' architecture=amd64 tarball_only=false
 cmake_arguments=()
 while [ $# -gt 0 ]; do
   case $1 in
@@ -43,7 +43,7 @@ done
 if $tarball_only; then
   [ -z "$key$tag" ] || usage_error "--tarball-only takes neither --key nor --tag"
 else
-  [ -z "$architecture" ] || usage_error "--arm64 needs --tarball-only; a release has both architectures"
+  [ "$architecture" = amd64 ] || usage_error "--arm64 needs --tarball-only; a release has both architectures"
   [ -n "$key" ] || usage_error "pass --key FILE for a signed release, or --tarball-only"
 fi
 
@@ -52,7 +52,7 @@ cd -P "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=cmake/deps.sh
 . cmake/deps.sh
 umask 022
-host=$(dpkg --print-architecture)
+[ "$(dpkg --print-architecture 2>/dev/null)" = amd64 ] || fail "run this script on Debian for amd64"
 version=$(sed -n 's/^project(OrbitMQ VERSION \([^ ]*\) .*/\1/p' CMakeLists.txt)
 mkdir -p build/dist
 scratch=$(mktemp -d "$PWD/build/dist/scratch.XXXXXX")
@@ -66,40 +66,26 @@ set_source_date() {
   export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(stat -c %Y CMakeLists.txt)}
 }
 
-# build_directory ARCHITECTURE
-build_directory() {
-  if [ "$1" = "$host" ]; then echo "$PWD/build/package"; else echo "$PWD/build/package-$1"; fi
-}
-
-# configure ARCHITECTURE
+# configure BUILD_DIRECTORY [CMAKE_ARGUMENT...]
 configure() {
-  local build cross=()
-  build=$(build_directory "$1")
-  if [ "$1" != "$host" ]; then
-    distribution/release/sysroot.sh "$1" "$build/sysroot"
-    cross=(--toolchain "$PWD/cmake/arm64_toolchain.cmake" "-DCMAKE_SYSROOT=$build/sysroot")
-  fi
   # The arguments of an earlier run must not affect the artifacts.
-  rm -f "$build/CMakeCache.txt"
-  cmake --preset package -B "$build" "${cross[@]}" "${cmake_arguments[@]}"
+  rm -f "$1/CMakeCache.txt"
+  cmake --preset package -B "$@" "${cmake_arguments[@]}"
 }
 
 # build_tarball ARCHITECTURE
 build_tarball() {
-  local build tarball sysroot=/ emulator=()
-  build=$(build_directory "$1")
-  if [ "$1" != "$host" ]; then
-    sysroot=$build/sysroot
-    emulator=(qemu-aarch64 -L "$PWD/build/dist/image-$1/rootfs")
-  fi
+  local build=$PWD/build/tarball-$1 tarball
+  distribution/release/toolchain.py "$1" "$build"
+  configure "$build" --toolchain "$build/toolchain/toolchain.cmake"
   cmake --build "$build" --target server tools sdk rocketmq
-  tarball=$(distribution/release/pack.py --sysroot "$sysroot" "$build" build/dist)
+  tarball=$(distribution/release/pack.py "$build" build/dist)
   mkdir "$scratch/$1"
   tar -xzf "$tarball" -C "$scratch/$1" --strip-components=1
-  distribution/release/smoke_test.sh "$scratch/$1/bin" "$scratch/$1/data" "${emulator[@]}"
+  distribution/release/smoke_test.sh "$scratch/$1/bin" "$scratch/$1/data" "$build/toolchain/run"
 }
 
-# The amd64 artifacts bundle this machine's libraries, which their users cannot update.
+# The artifacts contain this machine's CA certificates and the code in its headers, which users cannot update.
 check_library_updates() {
   local updates libraries outdated
   orbitmq_retry 3 apt-get -qq update --error-on=any ||
@@ -122,7 +108,6 @@ check_release() {
   command -v openssl >/dev/null || orbitmq_install_packages release
   distribution/release/sign.sh "$key"
   check_library_updates
-  [ "$host" = amd64 ] || fail "a release is built on amd64; on this machine, use --tarball-only"
   command -v helm >/dev/null || fail "helm is not in PATH; install Helm 3 or 4, which Debian does not package"
   if [ -e .git ]; then
     changes=$(git status --short)
@@ -130,16 +115,14 @@ check_release() {
   fi
   orbitmq_install_packages release
   mkdir -p "$trial/rootfs" "$trial/state/orbitmq"
-  distribution/release/image.sh "$trial" "$host" "$version" "$trial/image.tar" ||
+  distribution/release/image.sh "$trial" amd64 "$version" "$trial/image.tar" ||
     fail "Buildah cannot build an image here; run as root, and make a container privileged"
 }
 
 if $tarball_only; then
-  architecture=${architecture:-$host}
-  if [ "$architecture" = "$host" ]; then packages=tarball; else packages=arm64; fi
+  if [ "$architecture" = amd64 ]; then packages=tarball; else packages=arm64; fi
   orbitmq_install_packages "$packages"
   set_source_date
-  configure "$architecture"
   build_tarball "$architecture"
   echo "Image context: build/dist/image-$architecture"
   echo "Tarball:       build/dist/orbitmq-$version-linux-$architecture.tar.gz"
@@ -152,16 +135,16 @@ set_source_date
 rm -rf build/dist/release
 staged=$scratch/release
 helm package distribution/helm/orbitmq --destination "$staged"
-# An updated library's files keep their old times, so an incremental build could miss them.
-rm -rf "$(build_directory amd64)" "$(build_directory arm64)"
-configure amd64
-configure arm64
+# An incremental build would miss the libraries' updates.
+rm -rf build/package build/tarball-{amd64,arm64}
+configure build/package
 for architecture in amd64 arm64; do
   build_tarball "$architecture"
   cp "build/dist/orbitmq-$version-linux-$architecture".{tar.gz,cdx.json} "$staged"
   distribution/release/image.sh "build/dist/image-$architecture" "$architecture" "$version" \
     "$staged/orbitmq-$version-image-$architecture.tar"
 done
+cmake --build build/package --target server tools sdk rocketmq
 cpack --config build/package/CPackConfig.cmake -B "$scratch/debian"
 mv "$scratch"/debian/*.deb "$staged"
 distribution/release/sign.sh "$key" "$staged"

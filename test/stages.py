@@ -61,7 +61,7 @@ SUITES = {
                 "s3-servers", "platforms", "clang", "asan-unit", "asan-sim", "injected", "races", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "tiered", "upgrade", "election", "services", "pop", "soak", "long-fuzz",
-                "clang-tests", "bare-core", "reproducible", "systemd", "kubernetes"),
+                "clang-tests", "bare-core", "tarball", "reproducible", "systemd", "kubernetes"),
 }
 # How the summary classifies the cases of stages that are not functional tests.
 KIND_OF_CASES = {**dict.fromkeys(("lint", "format"), "lint checks"),
@@ -128,6 +128,8 @@ def stages():
                         tree=None))
     in_bare_debian = Command(["test/install/bare_debian.sh", "--core-suite", "build"], 90 * MINUTE)
     result.append(Stage("bare-core", [in_bare_debian], tree=None))
+    result.append(Stage("tarball", [Command(["distribution/release.sh", "--tarball-only"], 75 * MINUTE),
+                                    Command(["test/install/tarball_test.py"], 30 * MINUTE)], tree=None))
     result.append(Stage("reproducible", [Command(["test/install/reproducible.sh"], 150 * MINUTE)], tree=None))
     under_systemd = [sys.executable, "test/e2e/systemd_cluster.py", "build/release/bin",
                      "build/release/test-bin/e2e_client", "build/systemd"]

@@ -15,12 +15,12 @@ jobs:
     timeout-minutes: 180
     environment: release
     container:
-      # The oldest supported Debian, because the artifacts need its glibc or a newer one.
+      # The oldest supported Debian, because the Debian packages need its libraries.
       image: debian:12
       # Buildah mounts and chroots.
       options: --privileged
     steps:
-      - name: Install git, and update the libraries that will be bundled
+      - name: Install git, and update the libraries
         run: |
           apt-get -q update
           apt-get -q upgrade -y

@@ -8,8 +8,10 @@ the same build always gives the same tarball and SBOM.
 
 import argparse
 import gzip
+import json
 import os
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -68,44 +70,52 @@ def cache_value(build, name):
     return re.search(rf"^{name}:\w+=(.*)$", (build / "CMakeCache.txt").read_text(), re.M).group(1)
 
 
-class Sysroot:
-    """The Debian system, or unpacked packages, that the build was linked against."""
+class Libraries:
+    """The libraries that a build was linked against: the host's, or those that toolchain.py has provided."""
 
-    def __init__(self, root, architecture, triplet):
-        self.root, self.directory = root, root / "usr/lib" / triplet
-        self.owners = {}
-        pattern = re.compile(rf"^(?:/usr)?/lib/{triplet}/([^/\n]+)$", re.M)
-        for listing in (root / "var/lib/dpkg/info").glob("*.list"):
-            for name in pattern.findall(listing.read_text(errors="replace")):
-                self.owners[name] = listing.stem.split(":")[0]
-        status = (root / "var/lib/dpkg/status").read_text(errors="replace")
+    def __init__(self, build, triplet):
+        system = platform.freedesktop_os_release()
+        distro = f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}"
+        status = pathlib.Path("/var/lib/dpkg/status").read_text(errors="replace")
         records = [dict(re.findall(r"^(\w+): (.*)$", text, re.M)) for text in status.split("\n\n")]
-        self.packages = {record["Package"]: record for record in records
-                         if record.get("Architecture") in (architecture, "all")}
+        native = ("all", run("dpkg", "--print-architecture").strip())
+        records = {record["Package"]: record for record in records
+                   if record.get("Architecture") in native and "Version" in record}
+        self.host_packages = {name: sbom.debian_package(record, f"/usr/share/doc/{name}/copyright", distro)
+                              for name, record in records.items()}
+        self.paths, self.owners = {}, {}  # By soname.
+        manifest = build / "toolchain/libraries.json"
+        if manifest.exists():
+            for soname, (path, package) in json.loads(manifest.read_text()).items():
+                self.paths[soname], self.owners[soname] = path, sbom.Package(*package)
+            return
+        pattern = re.compile(rf"^((?:/usr)?/lib/{triplet}/([^/\n]+))$", re.M)
+        for listing in pathlib.Path("/var/lib/dpkg/info").glob("*.list"):
+            for path, soname in pattern.findall(listing.read_text(errors="replace")):
+                self.paths[soname], self.owners[soname] = path, self.host_packages[listing.stem.split(":")[0]]
 
-    def owner(self, soname):
-        if soname not in self.owners:
-            sys.exit(f"error: {soname} is not from a Debian package in {self.directory}, so its licence is "
-                     "unknown; build with Debian's libraries")
-        return self.owners[soname]
+    def is_glibc(self, soname):
+        return soname in self.owners and self.owners[soname].name == "libc6"
 
     def dependencies(self, files):
         """Returns the names of all libraries that `files` load, directly or indirectly."""
         found, pending = set(), list(files)
         while pending:
             for soname in set(needed(pending.pop())) - found:
-                self.owner(soname)
+                if soname not in self.owners:
+                    sys.exit(f"error: {soname} is not from a known package, so its licence is unknown; build "
+                             "with Debian's libraries, or with distribution/release.sh")
                 found.add(soname)
-                pending.append(self.directory / soname)
+                pending.append(self.paths[soname])
         return found
 
-    def write_licences(self, sonames, target, packages=()):
-        lines = []
-        for package in sorted({self.owner(soname) for soname in sonames} | COMPILED_IN | set(packages)):
-            copy(self.root / "usr/share/doc" / package / "copyright", target / package / "copyright")
-            record = self.packages[package]
-            lines.append(f"{package}\t{record['Version']}\t{record.get('Source', package)}\n")
-        (target / "packages.txt").write_text("# Debian package\tVersion\tSource package\n" + "".join(lines))
+    def write_licences(self, sonames, target, host_packages=()):
+        packages = sorted({self.owners[soname] for soname in sonames} |
+                          {self.host_packages[name] for name in (*COMPILED_IN, *host_packages)})
+        for package in packages:
+            copy(package.licence_file, target / package.name / "copyright")
+        lines = (f"{package.name}\t{package.version}\t{package.purl}\n" for package in packages)
+        (target / "packages.txt").write_text("# Package\tVersion\tPackage URL\n" + "".join(lines))
         # The copyright files refer to these texts instead of quoting them.
         shutil.copytree("/usr/share/common-licenses", target / "common-licenses")
 
@@ -121,7 +131,7 @@ def install(build, prefix, with_sdk):
         copy(path, prefix / "share/orbitmq/container" / path.name)
 
 
-def bundle(prefix, sysroot):
+def bundle(prefix, libraries):
     """Copies all libraries except glibc into the installation, and makes its ELF files load those copies.
 
     Returns their original names.
@@ -131,12 +141,12 @@ def bundle(prefix, sysroot):
                       if not path.is_symlink()})
     # The test library's only dependencies are those of liborbitmq.
     roots = [path for path in run_paths if not path.name.startswith("liborbitmq_testing")]
-    loaded = sysroot.dependencies([*roots, sysroot.directory / LIBCURL]) | {LIBCURL}
-    sonames = {name for name in loaded if sysroot.owner(name) != "libc6"}
+    loaded = libraries.dependencies([*roots, libraries.paths[LIBCURL]]) | {LIBCURL}
+    sonames = {name for name in loaded if not libraries.is_glibc(name)}
     for soname in sonames:
         directory = "lib/orbitmq/runtime" if soname in CXX_RUNTIME else "lib/orbitmq"
         target = prefix / directory / bundled_name(soname)
-        copy(sysroot.directory / soname, target)
+        copy(libraries.paths[soname], target)
         run("patchelf", "--set-soname", target.name, target)
         run_paths[target] = "$ORIGIN"
     for path, run_path in run_paths.items():
@@ -145,11 +155,11 @@ def bundle(prefix, sysroot):
         if renames:
             run("patchelf", *renames, path)
         run("patchelf", "--set-rpath", run_path, path)
-    sysroot.write_licences(sonames, prefix / DOCUMENTS / "third-party")
+    libraries.write_licences(sonames, prefix / DOCUMENTS / "third-party")
     return sonames
 
 
-def write_image_context(build, prefix, sysroot, bundled, loader, context):
+def write_image_context(build, prefix, libraries, bundled, triplet, loader, context):
     """Writes the programs, their libraries and glibc, as both Dockerfiles expect them."""
     shutil.rmtree(context, ignore_errors=True)
     root = context / "rootfs"
@@ -160,18 +170,18 @@ def write_image_context(build, prefix, sysroot, bundled, loader, context):
     shutil.copytree(prefix / "lib/orbitmq", root / "usr/lib/orbitmq")
     copy(SOURCE / "LICENSE", root / "usr" / DOCUMENTS / "LICENSE")
     glibc = {name for path in [*root.glob("usr/bin/*"), *root.glob("usr/lib/**/*.so*")]
-             for name in needed(path) if sysroot.owners.get(name) == "libc6"}
+             for name in needed(path) if libraries.is_glibc(name)}
     for name in glibc - {os.path.basename(loader)}:
-        copy(sysroot.directory / name, root / "usr/lib" / sysroot.directory.name / name)
-    copy(sysroot.directory / os.path.basename(loader), root / loader)
-    sysroot.write_licences([*bundled, *glibc], root / "usr" / DOCUMENTS / "third-party", [CERTIFICATES])
+        copy(libraries.paths[name], root / "usr/lib" / triplet / name)
+    copy(libraries.paths[os.path.basename(loader)], root / loader)
+    libraries.write_licences([*bundled, *glibc], root / "usr" / DOCUMENTS / "third-party", [CERTIFICATES])
     for directory in (root / "etc/ssl/certs", root / "tmp", root / "var/lib", context / "state/orbitmq"):
         directory.mkdir(parents=True)
     (root / "tmp").chmod(0o1777)
     for name, text in IMAGE_FILES.items():
         (root / name).write_text(text)
     # The build machine's own bundle may include private CAs.
-    authorities = sorted((sysroot.root / "usr/share/ca-certificates/mozilla").iterdir())
+    authorities = sorted(pathlib.Path("/usr/share/ca-certificates/mozilla").iterdir())
     (root / "etc/ssl/certs/ca-certificates.crt").write_text("\n".join(ca.read_text() for ca in authorities))
 
 
@@ -188,21 +198,21 @@ def write_tarball(prefix, tarball, timestamp):
             archive.add(prefix, tarball.name.removesuffix(".tar.gz"), filter=normalized)
 
 
-def sbom_components(build, sysroot, bundled):
+def sbom_components(build, libraries, bundled):
     everywhere = ("tarball", "image", "deb")
-    artifacts = {sysroot.owner(soname): ("tarball", "image") for soname in bundled}
-    artifacts |= {"libc6": ("image",), CERTIFICATES: ("image",)} | dict.fromkeys(COMPILED_IN, everywhere)
+    artifacts = {libraries.owners[soname]: ("tarball", "image") for soname in bundled}
+    artifacts |= {libraries.owners["libc.so.6"]: ("image",),
+                  libraries.host_packages[CERTIFICATES]: ("image",)}
+    artifacts |= {libraries.host_packages[name]: everywhere for name in COMPILED_IN}
     script = pathlib.Path(cache_value(build, "ORBITMQ_CHART_JS"))
     scripts = sbom.script_libraries(script, everywhere)
     if not scripts:
         sys.exit(f"error: {script} has no licence banner for the SBOM; build with Debian's libjs-chart.js")
-    packages = [sbom.debian_library(sysroot.packages[name], artifacts[name]) for name in sorted(artifacts)]
-    return packages + scripts
+    return [sbom.packaged_library(package, artifacts[package]) for package in sorted(artifacts)] + scripts
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--sysroot", type=pathlib.Path, default="/", help="the sysroot of a cross build")
     parser.add_argument("--image-only", action="store_true",
                         help="write only the image's build context, which needs no SDK")
     parser.add_argument("build", type=pathlib.Path, help="the build directory")
@@ -225,17 +235,19 @@ def main():
         if machine not in ARCHITECTURES:
             sys.exit("error: only amd64 and arm64 builds can be packed")
         architecture, triplet, loader = ARCHITECTURES[machine]
-        sysroot = Sysroot(args.sysroot, architecture, triplet)
-        bundled = bundle(prefix, sysroot)
+        libraries = Libraries(args.build, triplet)
+        bundled = bundle(prefix, libraries)
         context = args.output / f"image-{architecture}"
-        write_image_context(args.build, prefix, sysroot, bundled, loader, context)
+        write_image_context(args.build, prefix, libraries, bundled, triplet, loader, context)
         if args.image_only:
             return
         version = cache_value(args.build, "CMAKE_PROJECT_VERSION")
         name = f"orbitmq-{version}-linux-{architecture}"
         tarball = args.output / f"{name}.tar.gz"
+        installer = pathlib.Path(shutil.copy(SOURCE / "distribution/release/install.sh", prefix))
+        installer.write_text(installer.read_text().replace("@NAME@", name))
         write_tarball(prefix, tarball, timestamp)
-        components = sbom_components(args.build, sysroot, bundled)
+        components = sbom_components(args.build, libraries, bundled)
         (args.output / f"{name}.cdx.json").write_text(sbom.document(version, timestamp, components))
     print(tarball)
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Describes the third-party code in one architecture's artifacts as a CycloneDX 1.5 document."""
 
+import collections
 import json
-import platform
 import re
 import time
 import urllib.parse
@@ -17,7 +17,7 @@ LICENCES = {
     "node-chart.js": "MIT", "openssl": "Apache-2.0", "protozero": "BSD-2-Clause AND Apache-2.0",
     "raft": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "rapidjson": "MIT", "spdlog": "MIT",
     "xxhash": "BSD-2-Clause", "yaml-cpp": "MIT", "zlib": "Zlib",
-    # libcurl and what it needs.
+    # libcurl, and what Debian's build of it needs.
     "brotli": "MIT", "ca-certificates": "MPL-2.0", "curl": "curl", "cyrus-sasl2": "BSD-3-Clause-Attribution",
     "e2fsprogs": "MIT", "gnutls28": "LGPL-2.1-or-later", "keyutils": "LGPL-2.0-or-later", "krb5": "MIT",
     "libffi": "MIT", "libpsl": "MIT", "libssh2": "BSD-3-Clause", "libtasn1": "LGPL-2.1-or-later",
@@ -26,6 +26,9 @@ LICENCES = {
 }
 BANNER = re.compile(r"/\*!\s+\* (\S+) v(\d\S*)\s.*?Released under the (\S+) License", re.S)
 
+# Where a library came from. `project` is a key of LICENCES, and `purl` is the package URL.
+Package = collections.namedtuple("Package", "name version project purl licence_file")
+
 
 def library(name, version, purl, licence, artifacts):
     return {"type": "library", "bom-ref": purl, "name": name, "version": version, "purl": purl,
@@ -33,19 +36,28 @@ def library(name, version, purl, licence, artifacts):
             "properties": [{"name": "orbitmq:included-in", "value": artifact} for artifact in artifacts]}
 
 
-def debian_library(record, artifacts):
-    """Returns the component for a record of dpkg's status file."""
+def debian_package(record, licence_file, distro):
+    """Returns the Package for a record in dpkg's format. `distro` is, for example, "debian-12"."""
     name, version = record["Package"], record["Version"]
     # Security advisories name the source package. The field is "NAME" or "NAME (VERSION)".
     source = re.findall(r"[^ ()]+", record.get("Source", name))
-    system = platform.freedesktop_os_release()
-    qualifiers = urllib.parse.urlencode({"arch": record["Architecture"],
-                                         "distro": f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}",
+    qualifiers = urllib.parse.urlencode({"arch": record["Architecture"], "distro": distro,
                                          "upstream": "@".join(source)})
-    purl = f"pkg:deb/{system['ID']}/{urllib.parse.quote(name)}@{urllib.parse.quote(version, ':')}"
-    expression = LICENCES.get(re.sub(r"-\d+$", "", source[0]))
-    unlisted = {"license": {"name": f"See third-party/{name}/copyright"}}
-    return library(name, version, f"{purl}?{qualifiers}",
+    purl = f"pkg:deb/{distro.split('-')[0]}/{urllib.parse.quote(name)}@{urllib.parse.quote(version, ':')}"
+    return Package(name, version, re.sub(r"-\d+$", "", source[0]), f"{purl}?{qualifiers}", licence_file)
+
+
+def conda_package(record, project, licence_file):
+    """Returns the Package for a record from a conda-meta directory."""
+    name, version = record["name"], record["version"]
+    purl = f"pkg:conda/{name}@{version}?build={record['build']}&channel=conda-forge&subdir={record['subdir']}"
+    return Package(name, version, project, purl, licence_file)
+
+
+def packaged_library(package, artifacts):
+    expression = LICENCES.get(package.project)
+    unlisted = {"license": {"name": f"See third-party/{package.name}/copyright"}}
+    return library(package.name, package.version, package.purl,
                    {"expression": expression} if expression else unlisted, artifacts)
 
 

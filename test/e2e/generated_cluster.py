@@ -206,6 +206,9 @@ def cluster_is_healthy_and_rotates_its_secrets(sandbox):
     admin.await_health(6)
     # A new cluster raises its own format level.
     admin.mqadmin("updateTopic", "-c", "DefaultCluster", "-t", "chat", "-a", "+message.type=LITE")
+    admin.mqadmin("updateTopic", "-c", "DefaultCluster", "-t", "orders")
+    eventually(lambda: admin.mqadmin("sendMessage", "-t", "orders", "-p", "hello"), interval=0.5)
+    assert admin.mqadmin("consume", "-t", "orders", "-c", 1).split() == ["hello"]
     assert [scrape(target)[0] for target in admin.targets()] == [200] * 9
     before = admin.contents()
     admin.rotate_secrets(deploy)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows docs/operating/production.md under load, on four machines with a real systemd. Requires root.
 
+Two machines have the files of the Debian packages, and two install the tarball of BIN_DIR's build.
 The cases build on each other. WORK_DIR keeps the machines' Debian between runs.
 
 usage: systemd_cluster.py BIN_DIR E2E_CLIENT WORK_DIR
@@ -16,7 +17,7 @@ import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from generated_cluster import BIN, Workstation, scrape
+from generated_cluster import BIN, PROJECT, Workstation, scrape
 from harness import TIMEOUT, case, eventually, isolate, run_in_order, until, wire
 from harness.machines import MACHINE, MachineSandbox
 from harness.network import NETWORK, Hub, execute, make_hub
@@ -27,6 +28,8 @@ from prometheus import unpack_prometheus
 CLIENT, WORK = (pathlib.Path(path).resolve() for path in sys.argv[2:4])
 CLUSTER, TOPIC = ("-c", "DefaultCluster"), "orders"
 PORTS = {"namesrv": 9876, "broker-a": 10911, "broker-b": 10921}
+INSTALL = {"packages": "/postinst configure",
+           "tarball": "cd /root && tar -xzf /srv/*.tar.gz && sh orbitmq-*/install.sh && rm -r orbitmq-*"}
 SSH = """#!/bin/sh
 exec nsenter --all --target "$(cat "$HOME/${1#root@}.pid")" env -i PATH=/usr/sbin:/usr/bin sh -c "$2"
 """
@@ -46,17 +49,19 @@ class Cluster(Workstation):
         (self.home / "bin/ssh").touch(0o755)
         (self.home / "bin/ssh").write_text(SSH)
         self.run(MACHINE, "install", self.home / "packages", BIN)
-        names = self.home / "packages/etc/hosts"
-        names.parent.mkdir()
+        self.run(PROJECT / "distribution/release/pack.py", BIN.parent, self.home / "tarball/srv")
+        names = self.home / "names/etc/hosts"
+        names.parent.mkdir(parents=True)
         names.write_text("".join(f"{NETWORK}.{10 + number} mq{number}\n" for number in range(1, 5)))
         execute("mount", "--bind", names, "/etc/hosts")
         self.hosts = [f"mq{number}" for number in range(1, 5)]
+        origins = dict(zip(self.hosts, ("tarball", "packages") * 2))
         for number, host in enumerate(self.hosts, 11):
-            machine = sandbox.boot(number, self.home / "packages", WORK / "debian")
+            machine = sandbox.boot(number, self.home / origins[host], self.home / "names", WORK / "debian")
             (self.home / f"{host}.pid").write_text(machine.pid)
         for host in self.hosts:
             eventually(lambda: self.on(host, "systemctl is-active multi-user.target"), interval=0.5)
-            self.on(host, "/postinst configure")
+            self.on(host, INSTALL[origins[host]])
         self.init("--host", ",".join(self.hosts[:3]), "--prometheus", Hub.address)
         self.deploy()
         self.await_health(self.broker_count)

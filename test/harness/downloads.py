@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs test programs that Debian does not have."""
+"""Downloads what apt cannot install: programs that Debian does not have, and Debian's source packages."""
 
+import getpass
 import os
+import platform
+import re
 import shutil
 import subprocess
 import sys
@@ -44,3 +47,40 @@ def install_from_conda(prefix, *packages):
                           "--target", str(library), RATTLER])
         command = ["env", f"PYTHONPATH={library}", sys.executable, "-c", RATTLER_SCRIPT, str(prefix)]
     install(prefix, [*command, *packages])
+
+
+class DebianMirror:
+    """Downloads from the host's mirror, by default for its release, without changing the host's apt state."""
+
+    def __init__(self, directory, codename=None, architecture=None):
+        own = platform.freedesktop_os_release()["VERSION_CODENAME"]
+        mirrors = subprocess.check_output(
+            ["apt-get", "indextargets", "--format", "$(REPO_URI) $(RELEASE) main", "Created-By: Packages",
+             "Origin: Debian", "Component: main"], text=True)
+        lines = {line.replace(f" {own}", f" {codename or own}") for line in mirrors.splitlines()
+                 if re.search(f" {own}(-security|-updates)? ", line)}
+        if not lines:
+            sys.exit("error: apt knows no Debian mirror; run apt-get update")
+        (directory / "lists/partial").mkdir(parents=True, exist_ok=True)
+        (directory / "sources.list").write_text("".join(f"deb {line}\ndeb-src {line}\n" for line in lines))
+        (directory / "status").touch()
+        settings = {"Dir::Etc::SourceList": directory / "sources.list", "Dir::Etc::SourceParts": "-",
+                    "Dir::State::Lists": directory / "lists", "Dir::State::status": directory / "status",
+                    "Dir::Cache": directory, "Acquire::Retries": 3, "APT::Sandbox::User": getpass.getuser()}
+        if architecture:
+            settings |= dict.fromkeys(("APT::Architecture", "APT::Architectures"), architecture)
+        self._apt = ["apt-get", "-qq", *(f"-o{name}={value}" for name, value in settings.items())]
+        subprocess.run([*self._apt, "update", "--error-on=any"], check=True)
+
+    def download(self, package, destination):
+        """Replaces the directory `destination` with one that has the package's .deb file."""
+        self._fetch(destination, "download", package)
+
+    def download_source(self, package, destination):
+        """Replaces the directory `destination` with one that has the source package's files."""
+        self._fetch(destination, "source", "--download-only", "--only-source", package)
+
+    def _fetch(self, destination, *arguments):
+        shutil.rmtree(destination, ignore_errors=True)
+        destination.mkdir(parents=True)
+        subprocess.run([*self._apt, *arguments], cwd=destination, stdout=subprocess.DEVNULL, check=True)

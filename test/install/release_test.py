@@ -24,7 +24,8 @@ sys.path.insert(1, f"{sys.path[0]}/..")
 import chart
 from containers import (DISTRIBUTION, HOST, WAIT_SECONDS, Container, Image, Network, PublishedPort, Spec,
                         check_console_login, expect_failure, fetch, own_namespaces, pack, run)
-from harness import case, run_in_order, until
+from harness import Sandbox, case, run_in_order, until
+from harness.certificates import make_certificates
 from pods import Pod, contents
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -132,12 +133,13 @@ class Client:
 @case
 def tarball_has_the_documented_directories(fixture):
     page = (DISTRIBUTION.parent / "docs/operating/tarball.md").read_text()
-    names = re.findall(r"(?m)^\| `([^`]+)`", page.partition("## Install it")[2])
+    names = re.findall(r"(?m)^\| `([^`]+)`", page.partition("## Build it")[0])
     assert names and all(any((fixture.prefix / name).iterdir()) for name in names), names
 
 
-@case
-def tarball_needs_only_glibc(fixture):
+@contextlib.contextmanager
+def jail_with_glibc(fixture):
+    """Yields the command prefix that enters the jail, and the loader's path."""
     loader = run("patchelf", "--print-interpreter", fixture.prefix / "bin/mqbroker").strip()
     directory = pathlib.Path(run("g++", "-print-file-name=libc.so.6").strip()).resolve().parent
     for path in (pathlib.Path(loader), *(directory / name for name in GLIBC)):
@@ -145,18 +147,68 @@ def tarball_needs_only_glibc(fixture):
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(path, target)
     # The loader reads $ORIGIN from /proc.
-    (fixture.jail / "proc").mkdir()
+    (fixture.jail / "proc").mkdir(exist_ok=True)
     run("mount", "-t", "proc", "proc", fixture.jail / "proc")
     try:
-        chroot = ("chroot", fixture.jail)
+        yield ("chroot", fixture.jail), loader
+    finally:
+        run("umount", fixture.jail / "proc")
+
+
+@case
+def tarball_needs_only_glibc(fixture):
+    with jail_with_glibc(fixture) as (chroot, loader):
         run(DISTRIBUTION / "release/smoke_test.sh", "/opt/orbitmq/bin", "/data", *chroot)
         for program in ("mqnamesrv", "mqcontroller", "mqperf"):
             run(*chroot, f"/opt/orbitmq/bin/{program}", "-h")
         for library in ("liborbitmq.so", "liborbitmq_testing.so", "librocketmq.so"):
             run(*chroot, loader, "--library-path", "/opt/orbitmq/lib/orbitmq/runtime", "--list",
                 f"/opt/orbitmq/lib/{library}")
-    finally:
-        run("umount", fixture.jail / "proc")
+
+
+@case
+def tarball_trusts_the_system_ca_bundle_of_rhel(fixture):
+    files = fixture.scratch / "certificates"
+    make_certificates(files)
+    programs = (fixture.prefix / "bin/mqnamesrv", None, None)
+    with contextlib.closing(Sandbox(fixture.scratch, programs)) as sandbox:
+        _, namesrv = sandbox.namesrv(settings=(
+            "tls.server.mode=enforcing", "tls.test.mode.enable=false",
+            f"tls.server.certPath={files}/server.pem", f"tls.server.keyPath={files}/server.key"))
+        with jail_with_glibc(fixture) as (chroot, _):
+            command = (*chroot, "/opt/orbitmq/bin/mqadmin", "topicList", "--tls", "-n", namesrv)
+            path = {"PATH": os.environ["PATH"]}
+            expect_failure("certificate", *command, env=path)
+            run("install", "-D", files / "ca.pem", fixture.jail / "etc/pki/tls/certs/ca-bundle.crt")
+            run(*command, env=path)
+            expect_failure("certificate", *command, env=path | {"SSL_CERT_FILE": "/dev/null"})
+
+
+@case
+def tarball_installs_the_services(fixture):
+    script = """
+        for directory in /etc /opt /usr/local; do
+          mkdir -p "changes$directory" "work$directory"
+          mount -t overlay overlay "$directory" \\
+            -o "lowerdir=$directory,upperdir=$PWD/changes$directory,workdir=$PWD/work$directory"
+        done
+        umask 077
+        tar -xzf "$0" --no-same-permissions
+        sh orbitmq-*/install.sh
+        echo brokerName=mine >>/etc/orbitmq/broker-a.conf
+        sh orbitmq-*/install.sh
+        rm -r orbitmq-*
+        sh /opt/orbitmq-*/install.sh
+        systemd-analyze verify orbitmq-broker@a.service orbitmq-namesrv.service orbitmq-controller.service
+        runuser -u daemon -- test ! -r /etc/orbitmq/broker-a.conf
+        runuser -u orbitmq -- /usr/local/bin/mqcluster --help
+        runuser -u orbitmq -- /usr/local/bin/mqbroker -c /etc/orbitmq/broker-a.conf -p"""
+    directory = fixture.scratch / "installation"
+    directory.mkdir()
+    # The scratch directory may be an overlay itself, which cannot be an upper layer.
+    run("mount", "-t", "tmpfs", "none", directory)
+    printed = run("unshare", "--mount", "sh", "-ec", script, fixture.image.tarball, cwd=directory)
+    assert "brokerName=mine" in printed.split(), printed
 
 
 @case

@@ -3,11 +3,12 @@
 
 import os
 import pathlib
-import platform
 import shlex
 import shutil
 import subprocess
 import sys
+
+from harness.downloads import DebianMirror
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -60,25 +61,6 @@ def write_if_changed(path, text):
     path.parent.mkdir(parents=True, exist_ok=True)
     if not path.exists() or path.read_text() != text:
         path.write_text(text)
-
-
-def unpack_debian_source(package, apt_directory, destination):
-    """Unpacks a package's upstream sources from the host's mirror, without changing the host's apt state."""
-    (apt_directory / "lists/partial").mkdir(parents=True, exist_ok=True)
-    mirrors = run("apt-get", "indextargets", "--format", "deb-src $(REPO_URI) $(RELEASE) main",
-                  "Created-By: Packages", "Origin: Debian", "Component: main",
-                  "Codename: " + platform.freedesktop_os_release()["VERSION_CODENAME"])
-    assert mirrors, "apt knows no Debian mirror; run apt-get update"
-    (apt_directory / "sources.list").write_text("\n".join(sorted(set(mirrors.splitlines()))) + "\n")
-    apt = ["apt-get", f"-oDir::Etc::SourceList={apt_directory}/sources.list", "-oDir::Etc::SourceParts=-",
-           f"-oDir::State::Lists={apt_directory}/lists", f"-oDir::Cache={apt_directory}",
-           "-oAcquire::Retries=3"]
-    shutil.rmtree(destination, ignore_errors=True)
-    destination.mkdir(parents=True)
-    run(*apt, "update")
-    run(*apt, "source", "--download-only", "--tar-only", "--only-source", package, cwd=destination)
-    archive, = (path for path in destination.glob("*.orig.tar.*") if path.suffix != ".asc")
-    run("tar", "-xf", archive, "--strip-components=1", cwd=destination)
 
 
 class ZigToolchain:
@@ -161,7 +143,9 @@ set(ENV{{PKG_CONFIG_LIBDIR}} "{self._prefix}/lib/pkgconfig")
 
     def _build(self, package):
         source = self._prefix / "source"
-        unpack_debian_source(package, self._work / "apt", source)
+        DebianMirror(self._work / "apt").download_source(package, source)
+        archive, = (path for path in source.glob("*.orig.tar.*") if path.suffix != ".asc")
+        run("tar", "-xf", archive, "--strip-components=1", cwd=source)
         tools = {name.upper(): str(self._prefix / "bin" / name) for name in ("cc", "ar", "ranlib")}
         if package in PLAIN_LIBRARIES:
             library, patterns, headers = PLAIN_LIBRARIES[package]
