@@ -190,6 +190,8 @@ void Checkpointer::SyncNextFiles() {
   if (status.ok() && !stale() && QueueFilesSuffice()) synced_below_ = capture_->exact.dispatched;
   if (status.ok()) status = capture_->index_written;
   if (status.ok()) status = deps_.index.Sync();
+  // mqstore takes a mark below the checkpoint for one that an older version has left stale.
+  if (status.ok()) status = deps_.flusher.mark().Sync();
   // After a failed sync, a retry may succeed even though data was lost. This applies to directories too.
   if (status.fatal()) deps_.write_state.Fail(status);
   // A truncation since BeginCheckpoint has removed the file that an incremental checkpoint would extend.

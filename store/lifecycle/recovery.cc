@@ -11,7 +11,6 @@
 #include "store/api/store_files.h"
 #include "store/log/flush_mark.h"
 #include "store/log/segment_file.h"
-#include "store/queue/light_queues.h"
 #include "store/queue/unit_checker.h"
 
 namespace orbitmq::store {
@@ -22,8 +21,6 @@ constexpr int64_t kRecordsPerWriteOut = 4096;
 
 // How many queue units may be buffered while the disk is full: 64 MiB.
 constexpr int64_t kBufferedUnitsMax = (int64_t{64} << 20) / kUnitBytes;
-
-constexpr Duration kProgressInterval = std::chrono::seconds(5);
 
 // Records compared per segment to check that the queues were built from this log.
 constexpr int kRecordsCompared = 16;
@@ -104,7 +101,6 @@ Result<Recovery::Outcome> Recovery::Run() {
   }
   if (Status s = FinishDeletions(); !s.ok()) return s;
   out_.report.scan_begin = scan_begin_;
-  if (Status s = RestoreLostUnits(); !s.ok()) return s;
   LogTail tail({deps_.files, deps_.clock, deps_.log, deps_.options, deps_.commit_log, out_.crc_ranges},
                evidence_, out_.last.log_offset, scan_begin_);
   if (Status s = Scan(tail); !s.ok()) return s;
@@ -460,51 +456,6 @@ Status Recovery::WriteOut(size_t queues_max, IndexFile::WriteMode index_mode) {
   Status written = deps_.queues.WriteOutTails(queues_max, out_.unsynced).status();
   if (written.ok()) written = deps_.index.WriteOut(index_mode);
   return written.ok() ? written : DeferIfDiskFull(written);
-}
-
-// A queue without files stays empty, because Apache's broker leaves no other trace of a deleted topic.
-bool Recovery::RestoreUnit(const MessageView& record, std::string_view topic, QueueId id, QueueOffset at) {
-  const auto queue = deps_.queues.Find(topic, id);
-  if (queue == nullptr || record.log_offset < queue->end_log_offset() || deps_.deleted.Covers(topic, record))
-    return false;
-  const QueueOffset end = queue->range().max;
-  if (end.value == 0 && !queue->directory().HasFileFor(0)) return false;
-  // Unless retention explains a gap, this record's header is corrupt.
-  if (at < end || (at > end && queue->end_log_offset() > deps_.commit_log.min())) return false;
-  const QueueUnit unit{record.log_offset, record.total_bytes, TagsCodeOf(record, deps_.options.delay_levels)};
-  const auto kind =
-      IsInnerBatch(record.sys_flag) ? QueueTable::Record::kInnerBatch : QueueTable::Record::kSingle;
-  return deps_.queues.Put(topic, id, {unit, at, MessageCountOf(record), record.store_time}, kind) ==
-         ConsumeQueue::PutOutcome::kStored;
-}
-
-Status Recovery::RestoreLostUnits() {
-  if (source_ == Source::kExact) return {};
-  LogOffset from = dispatch_from_;
-  for (const auto& queue : deps_.queues.All()) from = std::min(from, queue->end_log_offset());
-  int64_t restored = 0;
-  MonoTime reported = deps_.clock.Monotonic();
-  for (const auto all = deps_.commit_log.segments(); const auto& segment : *all) {
-    const LogOffset end = std::min(segment->end(), dispatch_from_);
-    if (end <= std::max(from, segment->begin())) continue;
-    if (deps_.clock.Monotonic() - reported >= kProgressInterval) {
-      reported = deps_.clock.Monotonic();
-      deps_.log.Info("checking the ends of the queues against the log",
-                     {{"bytes_left", dispatch_from_ - segment->begin()}});
-    }
-    LogScanner scanner(deps_.commit_log, segment->begin(), LogScanner::BodyChecks::kTrust);
-    while (scanner.Next() == LogScanner::Found::kRecord && scanner.record().log_offset < end) {
-      const MessageView& record = scanner.record();
-      if (!IsQueued(record.sys_flag)) continue;
-      restored += RestoreUnit(record, record.topic, record.queue_id, record.queue_offset) ? 1 : 0;
-      for (const auto& [name, at] : LightQueuePositionsOf(record))
-        restored += RestoreUnit(record, name, 0, at) ? 1 : 0;
-    }
-    if (scanner.why().ok()) continue;
-    deps_.log.Error("cannot read an old segment; run mqstore verify", {{"status", scanner.why().ToString()}});
-  }
-  if (restored > 0) deps_.log.Warn("restored lost consume queue entries from the log", {{"count", restored}});
-  return {};
 }
 
 Status Recovery::Scan(LogTail& tail) {

@@ -76,10 +76,6 @@ class Recovery final {
   // Completes topic deletions that a crash interrupted.
   Status FinishDeletions();
   Result<LogOffset> FindSyncedBoundary();
-  // Without the exact checkpoint, zeroed units look like the end of their queue. Finds their records in the
-  // log below dispatch_from_.
-  Status RestoreLostUnits();
-  bool RestoreUnit(const MessageView& record, std::string_view topic, QueueId id, QueueOffset at);
   Status Scan(LogTail& tail);
   Status Execute(const TopicCommand& command, const MessageView& record);
   Status AddToQueueAndIndex(const MessageView& record);

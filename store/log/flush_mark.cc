@@ -38,13 +38,17 @@ Status FlushMark::Set(LogOffset flushed) {
   if (file_ == nullptr) {
     if (Status s = Open(); !s.ok() || file_ == nullptr) return s;
   }
+  Status written = Write(flushed);
+  if (written.code() == StatusCode::kResourceExhausted) written = file_->Truncate(0);
+  return written.ok() ? Sync() : written;
+}
+
+Status FlushMark::Write(LogOffset flushed) {
   char bytes[kMarkBytes];
   StoreBigEndian<int64_t>(bytes, flushed.value);
   StoreBigEndian<uint32_t>(bytes + kMarkCrcAt, Crc32({bytes, kMarkCrcAt}));
   const std::string_view pieces[] = {{bytes, kMarkBytes}};
-  Status written = file_->WriteAt(0, pieces);
-  if (written.code() == StatusCode::kResourceExhausted) written = file_->Truncate(0);
-  return written.ok() ? file_->Sync() : written;
+  return file_->WriteAt(0, pieces);
 }
 
 }  // namespace orbitmq::store

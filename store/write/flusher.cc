@@ -85,8 +85,7 @@ bool Flusher::Flush(LogOffset from, LogOffset to) {
     return true;
   }
   if (deps_.stages != nullptr) deps_.stages->Enter(AppendStage::kSync, deps_.clock.Monotonic());
-  Status s = deps_.commit_log.SyncRange(from, to);
-  if (s.ok()) s = mark_.Set(to);
+  const Status s = deps_.commit_log.SyncRange(from, to);
   if (deps_.stages != nullptr) deps_.stages->Enter(AppendStage::kQueue, deps_.clock.Monotonic());
   if (!s.ok()) {
     deps_.write_state.Fail(s);
@@ -95,6 +94,7 @@ bool Flusher::Flush(LogOffset from, LogOffset to) {
     deps_.waiters.FailAll(deps_.write_state.failure());
     return false;
   }
+  mark_.Advance(to);  // The next checkpoint syncs it. A sync here would double the latency of SYNC_FLUSH.
   deps_.commit_log.AdvanceFlushed(to);
   written_back_.store(to.value, std::memory_order_relaxed);  // Decreases after a truncation.
   flush_count_.fetch_add(1, std::memory_order_relaxed);

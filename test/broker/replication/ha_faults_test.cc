@@ -34,7 +34,7 @@ TEST_F(HaFaultsTest, Slave_UnsyncedDataMatchesMaster_IsNotAcknowledged) {
   SendMany(100);
   AwaitCaughtUp();
   const int64_t on_disk = StatusOf(kBrokerIp).master_commit_log_max_offset;
-  slave_.host.disk.SlowSyncs(seconds(20));
+  slave_.host.disk.SlowSyncs(seconds(40));
   SendMany(100);
   Run(seconds(1));
   KillAndRestartMaster();

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "store/api/replicated_log.h"
+#include "store/log/flush_mark.h"
 #include "store/log/tail_backup.h"
 #include "test/store/faulty_harness.h"
 #include "test/store/replace_body.h"
@@ -70,21 +71,14 @@ TEST_F(CorruptTailTest, KilledRightAfterAFlush_KeepsTheLog) {
   ExpectEachZeroedSectorRefused();
 }
 
-TEST_F(CorruptTailTest, PowerLossRightAfterAFlush_KeepsTheLog) {
+// mqstore takes a mark below the checkpoint for a stale one.
+TEST_F(CorruptTailTest, Checkpoint_SyncsTheMark) {
   Fill();
-  for (uint64_t seed = 0; seed < 8; ++seed) {
-    sim::SimDisk crashed(seed);
-    crashed.CloneFrom(disk());
-    crashed.Crash();
-    ExpectEachZeroedSectorRefused([&](StoreHarness& copy) { copy.disk().CloneFrom(crashed); });
-  }
-}
-
-TEST_F(CorruptTailTest, PowerLossBeforeTheCheckpoint_KeepsTheLog) {
-  Fill(FlushMode::kAsync);
-  RunFor(Millis(1000));
-  Crash(Loss::kPower);
-  ExpectEachZeroedSectorRefused();
+  RunFor(2 * options.checkpoint_interval);
+  Crash(Loss::kProcess);
+  disk().Crash(sim::SimDisk::CrashMode::kNothing);
+  StartProcess();
+  EXPECT_EQ(FlushMark::Load(files(), options.root).value(), LogOffset{kRecords * kRecordBytes});
 }
 
 TEST_F(CorruptTailTest, StoreOfApachesBroker_KeepsTheLog) {
@@ -212,6 +206,27 @@ TEST_F(CorruptTailTest, ClockSetBack_KeepsTheLog) {
   Crash(Loss::kProcess);
   // Apache's checkpoint now counts as corrupt, so recovery scans the entire log.
   ExpectEachZeroedSectorRefused([](StoreHarness& copy) { copy.SetClockSkew(-std::chrono::hours(48)); });
+}
+
+// As on the first start with a store of Apache's broker. Reading a segment takes at least one call.
+TEST_F(CorruptTailTest, IdleQueueAndNoCheckpoint_StartupReadsOnlyTheEndOfTheLog) {
+  constexpr uint64_t kSegments = 200;
+  options.queue_file_units = 1000;
+  Open();
+  Append({.topic = "idle"});
+  AppendMany(kSegments, {.body = std::string(options.segment_bytes / 2, 'x'), .keys = "k"});
+  ASSERT_TRUE(Close().ok());
+  const auto calls_at_startup = [this](bool idle_queue) {
+    const auto plan = std::make_shared<FaultyFiles::Plan>();
+    FaultyHarness copy(plan);
+    CopyTo(copy);
+    copy.RemoveTree("/store/orbitmq");
+    if (!idle_queue) copy.RemoveTree("/store/consumequeue/idle");
+    const uint64_t before = plan->calls;
+    copy.Open();
+    return plan->calls - before;
+  };
+  EXPECT_LT(calls_at_startup(true), calls_at_startup(false) + kSegments / 2);
 }
 
 // As after Apache's broker has deleted a topic and created it again.

@@ -58,12 +58,13 @@ TEST_F(ZerosInPropertiesTest, PowerLoss_DropsAnUnflushedRecordThatLacksASector) 
   EXPECT_EQ(Bodies("T", 0).size(), 1u);
 }
 
-TEST_F(ZerosInPropertiesTest, PowerLoss_KeepsFlushedRecords) {
+TEST_F(ZerosInPropertiesTest, PowerLoss_KeepsRecordsBelowTheMark) {
   options.flush_mode = FlushMode::kSync;
   OpenIdle();
   AppendWith('\0');
   AppendMany(2, {});
-  Crash(Loss::kPower);
+  Crash(Loss::kProcess);
+  disk().Crash(sim::SimDisk::CrashMode::kAll);  // The kernel has written the flush mark.
   Open();
   EXPECT_EQ(Bodies("T", 0).size(), 3u);
 }

@@ -88,7 +88,7 @@ class AppendQueueTest : public StoreTest {
 // After a sync, the simulated log executor stays busy for the duration of the sync.
 TEST_F(AppendQueueTest, MaxQueueAgeExceeded_RejectsNewAppendsAndStoresQueuedAppends) {
   OpenSync();
-  disk().SlowSyncs(milliseconds(1100));  // The log, then the flush mark.
+  disk().SlowSyncs(milliseconds(2200));
   EXPECT_TRUE(Await(Send({.body = "a"})).ok());
   const Pending accepted = Send({.body = "b"});
   RunFor(milliseconds(2100));
@@ -130,7 +130,7 @@ TEST_F(AppendQueueTest, ShortStall_RejectsOnlyWhenQueueIsNearlyFull) {
 
 TEST_F(AppendQueueTest, LogStalled_ExpiredAppendsFail) {
   OpenSync();
-  disk().SlowSyncs(seconds(15));
+  disk().SlowSyncs(seconds(30));
   EXPECT_TRUE(Await(Send({.body = "a"})).ok());
   const Pending waiting = Send({.body = "b"});
   RunFor(options.append_queue_age_max * (AppendQueue::kExpiryAgeFactor + 1));
@@ -185,6 +185,14 @@ TEST_F(AppendQueueTest, NextSegment_IsPreallocated) {
   const auto stats = store().stats();
   EXPECT_GT(stats.segment_count, 5);
   EXPECT_EQ(stats.segment_waits, 0);
+}
+
+TEST_F(AppendQueueTest, SyncFlush_Append_WaitsOnlyForTheSyncOfTheLog) {
+  OpenSync();
+  RunFor(milliseconds(100));
+  const uint64_t before = disk().counters().syncs;
+  EXPECT_TRUE(Await(Send({})).ok());
+  EXPECT_EQ(disk().counters().syncs - before, 1u);
 }
 
 TEST_F(AppendQueueTest, SyncFlush_OneSyncCoversAllQueuedAppends) {
