@@ -158,6 +158,8 @@ units_are_valid() {
   for unit in "$root"/usr/lib/systemd/system/*.service; do
     sed "s#^ExecStart=mq#ExecStart=$root/usr/bin/mq#" "$unit" >"$scratch/units/$(basename "$unit")"
   done
+  # A recovery that systemd interrupts would start over.
+  grep -qx TimeoutStartSec=infinity "$scratch/units/orbitmq-broker@.service" || return 1
   cp "$scratch/units/orbitmq-broker@.service" "$scratch/units/orbitmq-broker@broker-a.service"
   systemd-analyze verify --man=no --recursive-errors=no "$scratch/units/orbitmq-namesrv.service" \
     "$scratch/units/orbitmq-controller.service" "$scratch/units/orbitmq-broker@broker-a.service"
