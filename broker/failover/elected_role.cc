@@ -375,7 +375,8 @@ void ElectedRole::ServeSlaves(const ControllerView& view) {
                link_.Propose(epoch, std::move(set), std::move(done));
              },
          .on_ready = lifetime_.GuardOn(deps_.loop, [this, epoch = view.epoch] { OpenToClients(epoch); }),
-         .confirmed = files_.Confirmed(deps_.store)});
+         .confirmed = files_.Confirmed(deps_.store),
+         .apache_controllers = view.apache_controllers});
   }
 }
 

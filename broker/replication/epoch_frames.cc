@@ -15,6 +15,10 @@ namespace {
 constexpr int32_t kHandshakeState = 1;
 constexpr int32_t kTransferState = 2;
 constexpr int32_t kEpochEntryBytes = 12;
+// Values of a slave's learner field. Apache's broker and OrbitMQ 0.1.0 read anything but 1 as "not a
+// learner".
+constexpr int16_t kLearnerSlave = 1;
+constexpr int16_t kSlaveAcceptingUnflushed = 2;
 
 template <class... Numbers>
 std::string BigEndian(Numbers... numbers) {
@@ -32,8 +36,9 @@ Status NotAutoSwitch() {
 }  // namespace
 
 std::string EncodeEpochFrame(const SlaveHandshake& handshake) {
-  return BigEndian(kHandshakeState, int16_t{handshake.from_last_file}, int16_t{handshake.learner},
-                   handshake.id);
+  int16_t kind = handshake.accepts_unflushed ? kSlaveAcceptingUnflushed : int16_t{0};
+  if (handshake.learner) kind = kLearnerSlave;
+  return BigEndian(kHandshakeState, int16_t{handshake.from_last_file}, kind, handshake.id);
 }
 
 std::string EncodeEpochFrame(LogOffset report) { return BigEndian(kTransferState, report.value); }
@@ -59,7 +64,10 @@ Result<std::optional<SlaveFrame>> DecodeSlaveFrame(std::string_view input) {
   if (in.ok() && state != kHandshakeState && state != kTransferState) return NotAutoSwitch();
   SlaveFrame found;
   if (state == kHandshakeState) {
-    found.frame = SlaveHandshake{in.Read<int16_t>() == 1, in.Read<int16_t>() == 1, in.Read<BrokerId>()};
+    const bool from_last_file = in.Read<int16_t>() == 1;
+    const auto kind = in.Read<int16_t>();
+    found.frame = SlaveHandshake{from_last_file, kind == kLearnerSlave, in.Read<BrokerId>(),
+                                 kind == kSlaveAcceptingUnflushed};
   } else {
     const LogOffset report{in.Read<int64_t>()};
     if (report.value < 0) return NotAutoSwitch();

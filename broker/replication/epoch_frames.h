@@ -22,6 +22,9 @@ struct SlaveHandshake {
   bool from_last_file = false;  // A first report of 0 requests the last segment instead of the entire log.
   bool learner = false;         // The slave never joins the in-sync set.
   BrokerId id = 0;
+  // An OrbitMQ extension: the slave takes records that its master has not flushed yet. Never set for a
+  // learner.
+  bool accepts_unflushed = false;
   friend bool operator==(const SlaveHandshake&, const SlaveHandshake&) = default;
 };
 struct MasterHandshake {

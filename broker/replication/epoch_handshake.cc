@@ -63,7 +63,11 @@ void EpochHandshake::OnConnected() {
   stream_ = {};
   const auto options = deps_.options.Get();
   const bool from_last_file = options->sync_from_last_file && deps_.store.watermarks().appended.value == 0;
-  session_.Send(EncodeEpochFrame(SlaveHandshake{from_last_file, options->async_learner, master_->own_id}));
+  session_.Send(
+      EncodeEpochFrame(SlaveHandshake{.from_last_file = from_last_file,
+                                      .learner = options->async_learner,
+                                      .id = master_->own_id,
+                                      .accepts_unflushed = master_->epoch && !options->async_learner}));
 }
 
 void EpochHandshake::OnFailure(ReplicaSession::Failure failure, std::string_view why) {

@@ -278,7 +278,7 @@ void HaMaster::OnEpochRequest(Session& session, LogOffset offset) {
                                                      {"requested", offset.value},
                                                      {"log_end", watermarks.appended.value}});
   term_->Connected(*session.handshake, offset);
-  if (session.next >= SendableEnd()) SendHeartbeat(session);
+  if (session.next >= SendableEnd(session)) SendHeartbeat(session);
   term_->ReviewMembership();
   PublishReplicas();
 }
@@ -288,7 +288,7 @@ void HaMaster::OnEpochAck(Session& session, LogOffset offset) {
   if (offset > session.next) return;  // That offset was never sent.
   session.acked = std::max(session.acked, offset);
   if (session.acked >= session.catch_up_target) {
-    session.catch_up_target = SendableEnd();
+    session.catch_up_target = SendableEnd(session);
     session.catch_up_target_time = deps_.env.clock().Monotonic();
   }
   term_->Acked(session.handshake->id, offset);
@@ -346,10 +346,15 @@ void HaMaster::Pump(Session& session) {
   }
 }
 
+LogOffset HaMaster::SendableEnd(const Session& session) const {
+  if (term_ && term_->ShipsUnflushedTo(*session.handshake)) return deps_.store.watermarks().appended;
+  return deps_.store.replication().ackable();
+}
+
 HaMaster::Chunk HaMaster::NextChunk(const Session& session) const {
   const auto batch = static_cast<size_t>(deps_.options.Get()->ha_transfer_batch_size);
-  const LogOffset end =
-      term_ ? std::min(SendableEnd(), term_->history().At(session.next).end) : SendableEnd();
+  LogOffset end = SendableEnd(session);
+  if (term_) end = std::min(end, term_->history().At(session.next).end);
   return {session.next, end, session.chunker.BytesToRead(session.next, end, batch)};
 }
 

@@ -27,7 +27,7 @@ namespace orbitmq::broker {
 // log as fast as they can consume it. Their acknowledgements advance the store's `replicated` watermark.
 // Under SYNC_FLUSH, unlike Apache, the master sends only flushed records. Otherwise a power failure could
 // remove records here that consumers have already read from a slave, and other records would reuse their
-// offsets.
+// offsets. Slaves under a controller show only confirmed records; see LeaderTerm::ShipsUnflushedTo.
 //
 // A slave that requests an offset below the start of the log receives the log from its start. An Apache slave
 // then closes the connection (it would wait indefinitely if nothing were sent); an OrbitMQ slave starts over.
@@ -93,8 +93,8 @@ class HaMaster final {
   void OnAck(Session& session, LogOffset offset);
   void Pump(Session& session);
   bool MayPump(const Session& session) const;
-  // The log is sent to slaves up to this offset.
-  LogOffset SendableEnd() const { return ShippableEnd(deps_.store, *deps_.options.Get()); }
+  // The log is sent to this slave up to that offset.
+  LogOffset SendableEnd(const Session& session) const;
   // The next chunk of the log to read for a slave.
   struct Chunk {
     LogOffset at;

@@ -37,7 +37,8 @@ class InSyncSet final {
     // replicas keep up.
     Duration wait_max = Duration::max();
   };
-  // The end of the log that the master may send to slaves, at a point in time.
+  // The end of the log that the master itself can acknowledge, at a point in time. A slave may be ahead of
+  // it.
   struct LogEndSample {
     LogOffset end;
     MonoTime time;

@@ -9,11 +9,6 @@
 
 namespace orbitmq::broker {
 
-LogOffset ShippableEnd(const store::MessageStore& store, const BrokerOptions& options) {
-  const store::Watermarks watermarks = store.watermarks();
-  return options.flush_disk_type == store::FlushMode::kSync ? watermarks.flushed : watermarks.appended;
-}
-
 std::optional<LogOffset> OffsetOfEnoughSlaves(std::vector<LogOffset> acks, const BrokerOptions& options) {
   std::sort(acks.begin(), acks.end(), std::greater<>());
   auto at = static_cast<size_t>(std::max(1, InSyncReplicas(options) - 1));
@@ -31,7 +26,12 @@ LeaderTerm::LeaderTerm(Dependencies deps, Options options)
 }
 
 InSyncSet::LogEndSample LeaderTerm::SampleLogEnd() const {
-  return {ShippableEnd(deps_.store, *deps_.options.Get()), deps_.env.clock().Monotonic()};
+  return {deps_.store.replication().ackable(), deps_.env.clock().Monotonic()};
+}
+
+bool LeaderTerm::ShipsUnflushedTo(const SlaveHandshake& slave) const {
+  return slave.accepts_unflushed && !term_options_.apache_controllers &&
+         deps_.options.Get()->all_ack_in_sync_state_set;
 }
 
 std::string LeaderTerm::FrameHeader(LogOffset offset, int32_t body_bytes) const {
@@ -90,7 +90,8 @@ void LeaderTerm::ReviewMembership() {
 
 LeaderTerm::Confirmed LeaderTerm::Confirm() {
   const auto options = deps_.options.Get();
-  const LogOffset own_end = ShippableEnd(deps_.store, *options);
+  const LogOffset own_end = BugInjected(Bug::kAckBeforeOwnFlush) ? deps_.store.watermarks().appended
+                                                                 : deps_.store.replication().ackable();
   const LogOffset confirmed = in_sync_.Confirm(own_end);
   deps_.store.replication().Confirm(confirmed);
   // With too few replicas the log may stay unconfirmed for a long time, and consumers should not have to

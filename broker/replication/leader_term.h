@@ -17,9 +17,6 @@
 
 namespace orbitmq::broker {
 
-// The offset up to which a master may send its log to slaves. Under SYNC_FLUSH that is the flushed offset.
-LogOffset ShippableEnd(const store::MessageStore& store, const BrokerOptions& options);
-
 // The offset that as many of the slaves' `acks` have reached as a SYNC_MASTER without a controller needs for
 // an OK; nullopt if there are too few slaves.
 std::optional<LogOffset> OffsetOfEnoughSlaves(std::vector<LogOffset> acks, const BrokerOptions& options);
@@ -47,6 +44,7 @@ class LeaderTerm final {
     // term, or once fewer than minInSyncReplicas of them are working.
     Task on_ready;
     LogOffset confirmed{};  // The offset up to which earlier masters are known to have confirmed the log.
+    bool apache_controllers = false;
   };
   LeaderTerm(Dependencies deps, Options options);
 
@@ -56,6 +54,9 @@ class LeaderTerm final {
   // The last sign that this master has not been replaced. Any in-sync slave counts. With access control it
   // takes all of them, because one that is silent may be the new master, and may have deleted users.
   MonoTime LastContact() const;
+  // Whether `slave` is sent a record while this master still syncs it, so that their syncs overlap (decision
+  // 0106).
+  bool ShipsUnflushedTo(const SlaveHandshake& slave) const;
   // The header of a frame with `body_bytes` of the log at `offset`.
   std::string FrameHeader(LogOffset offset, int32_t body_bytes) const;
 
@@ -73,7 +74,8 @@ class LeaderTerm final {
     store::ReplicaProgress progress;
     LogOffset end;  // All in-sync replicas have the log up to here.
   };
-  // Advances the store's `confirmed` watermark as far as the acknowledgements allow.
+  // Advances the store's `confirmed` watermark as far as the acknowledgements allow, and never past the
+  // offset that this master could itself acknowledge.
   Confirmed Confirm();
 
  private:

@@ -80,6 +80,7 @@ enum class Bug : uint8_t {
   kExposeUnconfirmed,        // Consumers receive records that some in-sync replicas lack.
   kForgetOffsetJournal,      // A new master does not replay offsets committed to the previous master.
   kElectAfterPowerLoss,      // The controller elects a broker that lost power without awaiting the others.
+  kAckBeforeOwnFlush,        // An elected master acknowledges a record that only its slaves have flushed.
   kOpenAckGate,              // Success responses are sent without waiting for the ack gate.
   kAckUnreplicatedSendBack,  // A send-back succeeds before it is replicated.
   kSkipMetadataRecords,      // Replicas take topics and groups from snapshots only.

@@ -89,8 +89,6 @@ class ReplicatedLog {
   // start at the end of the log, kFailedPrecondition on a leader. A chunk waits while the file system rejects
   // writes or dispatch lags too far.
   virtual void AppendReplica(ReplicaChunk chunk, Completion<LogOffset> done) = 0;
-  // The offset that a follower may acknowledge: `flushed` under SYNC_FLUSH, otherwise `appended`.
-  virtual LogOffset ackable() const = 0;
   // The offset of the last record that starts at least `distance` bytes before the end, or the start of the
   // log if it is shorter. May wait for the disk.
   virtual Result<LogOffset> FindRecordBeforeEnd(int64_t distance) = 0;
@@ -118,6 +116,8 @@ class ReplicatedLog {
   virtual uint64_t generation() const = 0;
 
   // --- both
+  // The offset that this replica may acknowledge: `flushed` under SYNC_FLUSH, otherwise `appended`.
+  virtual LogOffset ackable() const = 0;
   // Reports that all in-sync replicas have the log up to `offset`, which makes it visible to consumers. The
   // confirmed offset starts at 0 and only truncation lowers it. Requires needs_confirmation; one caller at a
   // time.

@@ -248,7 +248,8 @@ void LogWriter::Complete(StagedAppend& staged, MonoTime now) {
     request.done(std::move(staged.receipt));
     return;
   }
-  auto& stage = needs_flush ? awaiting_flush_ : awaiting_replicas_;
+  const bool skips_flush = needs_replicas && BugInjected(Bug::kAckBeforeOwnFlush);
+  auto& stage = needs_flush && !skips_flush ? awaiting_flush_ : awaiting_replicas_;
   stage.push_back({.end = staged.end,
                    .deadline = now + deps_.options.sync_flush_timeout,
                    .receipt = std::move(staged.receipt),

@@ -96,6 +96,7 @@ inline constexpr BugName kBugNames[] = {
     {"expose-unconfirmed", Bug::kExposeUnconfirmed, Scenario::kFailover},
     {"forget-offset-journal", Bug::kForgetOffsetJournal, Scenario::kFailover},
     {"elect-after-power-loss", Bug::kElectAfterPowerLoss, Scenario::kFailover, 146},
+    {"ack-before-own-flush", Bug::kAckBeforeOwnFlush, Scenario::kFailover},
     {"open-ack-gate", Bug::kOpenAckGate, Scenario::kFeatures, 4},
     {"ack-unreplicated-send-back", Bug::kAckUnreplicatedSendBack, Scenario::kFeatures, 17},
     {"skip-metadata-records", Bug::kSkipMetadataRecords, Scenario::kFeatures},

@@ -268,6 +268,10 @@ class FailoverRun final {
   }
 
   void InjectDiskFault(SimDisk& disk) {
+    if (random_.Chance(1, 4)) {
+      disk.SlowLogWrites(time_.Between(5, 200));
+      return ScheduleRepair(time_.Between(500, 4000), [&disk] { disk.SlowLogWrites(Duration(0)); });
+    }
     if (random_.Chance(1, 2)) {
       disk.SlowSyncs(time_.Between(20, 900));
       return ScheduleRepair(time_.Between(500, 4000), [&disk] { disk.SlowSyncs(Duration(0)); });
@@ -301,6 +305,19 @@ class FailoverRun final {
     for (auto& broker : brokers_) {
       broker->Kill(SimEnv::Loss::kPower);
       StartLater(*broker, broker.get() == &late ? Duration(0) : seconds(3));
+    }
+  }
+
+  // The master loses power while its slaves have records that it has not flushed. They fail with it, and it
+  // restarts first, so that it leads again without those records.
+  void PowerOffMasterBehindItsSlaves() {
+    BrokerNode& master = Master();
+    master.host().disk.SlowLogWrites(time_.Between(20, 200));
+    time_.RunFor(time_.Between(200, 600));
+    master.host().disk.SlowLogWrites(Duration(0));
+    for (auto& broker : brokers_) {
+      broker->Kill(SimEnv::Loss::kPower);
+      StartLater(*broker, broker.get() == &master ? Duration(0) : time_.Between(0, 4000));
     }
   }
 
@@ -341,7 +358,7 @@ class FailoverRun final {
     ++fault_count_;
     Node& node = Victim();
     if (all_features_ && random_.Chance(1, 4)) return NetworkFault(node);
-    const uint64_t draw = random_.Below(21);
+    const uint64_t draw = random_.Below(22);
     if (draw < 5) return Crash(node);
     if (draw < 9) return Isolate(node);
     if (draw < 10) return Split();
@@ -355,6 +372,7 @@ class FailoverRun final {
       return StartLater(node, time_.Between(500, 3000));
     }
     if (draw < 20) return sync_flush_ ? RestartNewestReplicaFirst() : PowerOffOneAndKillOthers();
+    if (draw < 21) return sync_flush_ ? PowerOffMasterBehindItsSlaves() : Crash(node);
     // Recalls and invisible times cannot be checked if clocks jump. Other scenarios cover clock jumps.
     if (all_features_) return Isolate(Master());
     node.host().skew = time_.Between(-3'600'000, 3'600'000);
@@ -369,6 +387,7 @@ class FailoverRun final {
     world_.network.RemoveAllFaults();
     for (Node* node : nodes_) {
       node->host().disk.SlowSyncs(Duration(0));
+      node->host().disk.SlowLogWrites(Duration(0));
       node->host().disk.SetQuota(kAnyQuota);
       // Advance the clocks so that all timer messages fall due, even those stored while a clock was ahead.
       if (!all_features_) node->host().skew = std::chrono::hours(2);

@@ -128,6 +128,8 @@ class SimFile final : public File {
   Status WriteAt(uint64_t offset, std::span<const std::string_view> pieces) override {
     if (Status s = Writable("write"); !s.ok()) return s;
     ++view_->disk->counters_.writes;
+    const int64_t extra = view_->disk->log_write_extra_.count();
+    if (extra > 0 && path_.find("/commitlog/") != std::string::npos) view_->simulate_work(extra);
     for (const std::string_view piece : pieces) view_->disk->counters_.bytes_written += piece.size();
     size_t at = static_cast<size_t>(offset);
     for (const std::string_view piece : pieces) {

@@ -27,6 +27,8 @@ namespace orbitmq::sim {
 //    lost with all its contents.
 //  - SlowSyncs, SlowRemoves, SlowReads: add latency to fdatasync, file removal, and reads that do not use a
 //    mapping.
+//  - SlowLogWrites: adds latency to writes to the commit log. A call takes effect immediately and only delays
+//    its executor's next task, so this is what keeps written records unsynced for a while under SYNC_FLUSH.
 //  - FailReads: reads that do not use a mapping fail with EIO.
 //  - FailSyncs: fdatasync returns EIO and, as on Linux, the pages may or may not have been written.
 //  - SetSpaceLimit: writes and allocations past the limit return kResourceExhausted.
@@ -51,6 +53,7 @@ class SimDisk final {
 
   void FailSyncs(int count) { failing_syncs_ = count; }
   void SlowSyncs(Duration extra) { sync_extra_ = extra; }
+  void SlowLogWrites(Duration extra) { log_write_extra_ = extra; }
   void SlowRemoves(Duration extra) { remove_extra_ = extra; }
   void SlowReads(Duration extra) { read_extra_ = extra; }
   // Simulates a busy disk.
@@ -153,6 +156,7 @@ class SimDisk final {
   std::set<std::string> locks_;
   int failing_syncs_ = 0;
   Duration sync_extra_{0};
+  Duration log_write_extra_{0};
   Duration remove_extra_{0};
   Duration read_extra_{0};
   bool failing_reads_ = false;

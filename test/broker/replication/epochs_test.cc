@@ -126,6 +126,8 @@ void ExpectEpochFrame(const Frame& frame, Decode decode, std::string hex) {
 // The expected bytes were written by hand from Apache's frame layout.
 TEST(EpochFramesTest, EachKind_MatchesApacheBytes_AndWaitsForTheCompleteFrame) {
   ExpectEpochFrame(SlaveHandshake{true, false, 3}, DecodeSlaveFrame, "00000001 0001 0000 0000000000000003");
+  ExpectEpochFrame(SlaveHandshake{false, false, 3, true}, DecodeSlaveFrame,
+                   "00000001 0000 0002 0000000000000003");
   ExpectEpochFrame(SlaveHandshake{false, true, 3}, DecodeSlaveFrame, "00000001 0000 0001 0000000000000003");
   ExpectEpochFrame(LogOffset{258}, DecodeSlaveFrame, "00000002 0000000000000102");
   ExpectEpochFrame(MasterHandshake{{512}, TwoEpochs()}, DecodeMasterFrame,
