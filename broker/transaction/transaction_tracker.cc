@@ -209,9 +209,15 @@ void TransactionTracker::Append(PutMessage message, OpenTransaction& half,
                                 std::optional<net::ServerRequest> request) {
   open_.Schedule(half, kNever);
   open_.SetAppending(half);
-  auto done = [appended = CopyCompletion(half),
+  const bool replicates = request && NeedsReplicatedReply(*request);
+  auto done = [appended = CopyCompletion(half), replicates,
                request = std::move(request)](const store::AppendResult& receipt) mutable {
+    if (const auto* stored = receipt.unconfirmed(); replicates && stored != nullptr) {
+      appended(stored->position);  // The copy is in the log, so a retry would duplicate it.
+      return request->Reply(NotReplicatedResponse(receipt.status()));
+    }
     appended(receipt);  // Before the reply, so that the producer no longer sees the transaction listed.
+    if (replicates) request->SetReplyGate(nullptr);
     if (receipt.ok()) return MaybeReply(request, ResponseCode::kSuccess, {});
     if (IsInvalidCopy(receipt.status())) {
       return MaybeReply(request, ResponseCode::kMessageIllegal,
@@ -225,7 +231,7 @@ void TransactionTracker::Append(PutMessage message, OpenTransaction& half,
   if (!append.ok()) return done(append.status());
   if (half.segment_expiring) append->disk_budget = store::DiskBudget::kIncludeReserve;
   // The op message follows the copy in the log, so a crash loses the op message first.
-  append->durability = store::Durability::kAppended;
+  if (!replicates) append->durability = store::Durability::kAppended;
   append->done = std::move(done);
   pending_copy_bytes_ += append->draft.bytes.size();
   pending_copies_.push_back(*std::move(append));
@@ -329,7 +335,8 @@ void TransactionTracker::WriteOpMessage() {
   auto append = MakeAppend(
       OpMessage(body, open_.scan_start(), deps_.identity.store_host, deps_.env.clock().Wall()), record_crc_);
   ORBITMQ_CHECK(append.ok(), "an op message must fit in one record");
-  append->durability = store::Durability::kAppended;
+  if (deferred_replies_.empty()) append->durability = store::Durability::kAppended;
+  for (DeferredReply& reply : deferred_replies_) reply.precedes_op_message = true;
   append->done = term_lifetime_.GuardOn(deps_.executor, [this](Result<store::AppendReceipt> receipt) {
     OnOpMessageWritten(std::move(receipt));
   });
@@ -397,16 +404,25 @@ SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, 
   return use(open_);
 }
 
+// Such a reply waits until its own record is replicated, which makes the AckGate barrier and its sync
+// unnecessary.
+bool TransactionTracker::NeedsReplicatedReply(const net::ServerRequest& request) const {
+  return controller_mode_ && !request.command().oneway();
+}
+
 // The AckGate barrier covers only records that were submitted to the log before the reply.
 void TransactionTracker::ReplyAfterOpMessage(int64_t offset, net::ServerRequest request,
                                              std::string_view remark) {
-  if (!controller_mode_ || !open_.AwaitsOpMessage(offset)) return net::ReplyOk(request, std::string(remark));
+  if (!NeedsReplicatedReply(request) || !open_.AwaitsOpMessage(offset))
+    return net::ReplyOk(request, std::string(remark));
   deferred_replies_.push_back({offset, std::move(request), remark});
 }
 
 void TransactionTracker::ReleaseReplies(const Status& op_status) {
   for (DeferredReply& reply : std::exchange(deferred_replies_, {})) {
     if (op_status.ok()) {
+      if (reply.precedes_op_message && !open_.AwaitsOpMessage(reply.offset))
+        reply.request.SetReplyGate(nullptr);
       ReplyAfterOpMessage(reply.offset, std::move(reply.request), reply.remark);
     } else {
       reply.request.Reply(NotReplicatedResponse(op_status));

@@ -97,6 +97,7 @@ class TransactionTracker final {
     int64_t offset = 0;
     net::ServerRequest request;
     std::string_view remark;
+    bool precedes_op_message = false;  // It arrived before the one in flight, which then waits for replicas.
   };
   struct PendingScanStart {
     TransactionScanStart scan_start;
@@ -111,6 +112,7 @@ class TransactionTracker final {
   void Remove(OpenTransaction& half, TransactionMetrics::End how);
   void WriteOpMessage();
   void OnOpMessageWritten(Result<store::AppendReceipt> receipt);
+  bool NeedsReplicatedReply(const net::ServerRequest& request) const;
   void ReleaseReplies(const Status& op_status);
   // The transactions stored after this time hold their segments.
   WallTime SegmentHoldCutoff() const;

@@ -17,5 +17,6 @@ orbitmq_test(NAME grpc_test
     lite_test.cc
     producer_test.cc
     protobuf_test.cc
-  DEPS grpc_client broker namesrv sim remoting protocol store common
+    sync_count_test.cc
+  DEPS grpc_client sim_nodes broker namesrv sim remoting protocol store common
   LABEL unit asan)
