@@ -168,7 +168,7 @@ Status DeadLetterAdmin::Prepare(Batch& batch, size_t index) {
   const store::QueueSlice slice =
       deps_.store.Read(queue, QueueOffset{std::max<int64_t>(ref.offset, 0)}, {.messages_max = 1}, nullptr);
   if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
-  if (slice.status == store::ReadStatus::kMessageWasRemoving && slice.next_begin.value == ref.offset)
+  if (slice.blocked != store::Blocked::kNo && slice.next_begin.value == ref.offset)
     return CannotResend("the dead letter cannot be read now; see the broker's log");
   if (slice.records.empty() || slice.offsets[0].value != ref.offset)
     return CannotResend("the dead letter has expired or was deleted");

@@ -116,7 +116,7 @@ Status ResendHistory::AddMarker(Window& window, std::string_view marker) {
   const store::QueueSlice slice = store_.Read(window.queue, offset, {.messages_max = 1}, nullptr);
   if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
   if (slice.status == store::ReadStatus::kOffsetFoundNull ||
-      (slice.status == store::ReadStatus::kMessageWasRemoving && slice.next_begin == offset))
+      (slice.blocked != store::Blocked::kNo && slice.next_begin == offset))
     return {StatusCode::kIoError, StrCat("cannot read offset ", offset.value, " of ", window.queue.topic)};
   const auto head = slice.records.empty() ? std::nullopt : ReadRecordHead(slice.records[0].view());
   if (!head || head->log_offset != resend.dead_letter || ToEpochMillis(head->store_time) != fields[2])

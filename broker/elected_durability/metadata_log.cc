@@ -116,9 +116,9 @@ Result<int64_t> MetadataLog::Apply(const TableRow& row, int64_t from) {
     if (!record.ok() && !IsPermanentReadError(record.status())) return record.status();
     Status status = record.status();
     if (record.ok()) {
-      const int32_t level = store::FormatLevelOf(record->message.record.view());
-      if (Status s = deps_.format_level.Follow("a metadata record", level); !s.ok()) return s;
       const MessageView& view = record->message.view;
+      const int32_t level = store::FormatLevelOf(record->message.record.view(), view);
+      if (Status s = deps_.format_level.Follow("a metadata record", level); !s.ok()) return s;
       newest_state_version_ = std::max(newest_state_version_, record->version.first);
       status = row.table.Apply(FindProperty(view.properties, property::kTags).value_or(""), view.body);
     }

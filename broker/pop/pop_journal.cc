@@ -57,7 +57,7 @@ Result<JournalRecord> JournalRecordOf(const Result<StoredMessage>& message, int6
 std::optional<Result<StoredMessage>> ReadMessageInMemory(store::MessageStore& store, const QueueKey& queue,
                                                          int64_t offset) {
   auto slice = store.ReadInMemory(queue, QueueOffset{offset}, {.messages_max = 1}, nullptr);
-  if (slice && slice->archive != store::ArchiveRead::kNone) return CheckArchiveRead(*slice);
+  if (slice && store::AwaitsArchive(slice->blocked)) return CheckArchiveRead(*slice);
   if (!slice || slice->offsets.empty() || slice->offsets[0].value != offset) return std::nullopt;
   return StoredMessageOf(std::move(slice->records[0]));
 }

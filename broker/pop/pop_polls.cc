@@ -24,7 +24,7 @@ constexpr Millis kDiskWaitGrace{3000};
 constexpr Millis kArchiveWait{1500};
 
 void ReplyEmptyPoll(net::ServerRequest& request, const PopPoll& poll, PopSearchResult found) {
-  if (found.archive != store::ArchiveRead::kNone) {
+  if (found.archive != store::Blocked::kNo) {
     found.limit_reason = store::ArchiveReadText(found.archive);
     if (poll.kind == PopPoll::Kind::kPeek)
       return ReplyError(request, ResponseCode::kSystemBusy, std::move(found.limit_reason));
@@ -189,11 +189,11 @@ void PopPolls::Continue(DiskTurn turn) {
 
 // A short poll waits for a download. A long one ends soon after a failure, because only another search
 // repeats the download, but not immediately, because some clients retry without a pause.
-void PopPolls::AdjustDeadline(ParkedPoll& parked, store::ArchiveRead archive) {
-  if (archive == store::ArchiveRead::kNone) return;
+void PopPolls::AdjustDeadline(ParkedPoll& parked, store::Blocked archive) {
+  if (archive == store::Blocked::kNo) return;
   MonoTime& deadline = parked.poll.deadline;
   const MonoTime soon = deps_.service.env.clock().Monotonic() + kArchiveWait;
-  if (archive == store::ArchiveRead::kFailed) {
+  if (archive == store::Blocked::kArchiveFailed) {
     const bool scheduled = deadlines_.erase({deadline, parked.id}) > 0;
     deadline = std::min(deadline, soon);
     if (scheduled) deadlines_.emplace(deadline, parked.id);

@@ -119,7 +119,7 @@ class PopPolls final {
   enum class Outcome : uint8_t { kReplied, kEmpty, kAwaitsDisk };
   Outcome TryServe(ParkedPoll& parked);
   Outcome Search(ParkedPoll& parked, PopReads& reads);
-  void AdjustDeadline(ParkedPoll& parked, store::ArchiveRead archive);
+  void AdjustDeadline(ParkedPoll& parked, store::Blocked archive);
   void RunDiskTurns();
   void Continue(DiskTurn turn);
   void ExemptUndelivered(const std::vector<std::pair<uint64_t, OffsetRun>>& delivered, int64_t pop_ms);

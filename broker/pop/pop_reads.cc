@@ -16,7 +16,7 @@ const PopReads::Read* PopReads::FindFetched(const Position& at, Kind kind) {
     const bool removed = !range || at.offset < range->min.value;
     if (removed && (read.slice || read.message->ok())) continue;
     // A download may have ended since, and its wake-up does not reach a poll that waits for the disk.
-    if (read.slice ? read.slice->archive == store::ArchiveRead::kFetching
+    if (read.slice ? read.slice->blocked == store::Blocked::kDownloading
                    : read.message->status().code() == StatusCode::kBusy)
       continue;
     read.used = true;

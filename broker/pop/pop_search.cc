@@ -250,8 +250,8 @@ class Searcher final {
   }
 
   // The search continues with the other queues, so that a slow bucket does not delay recent messages.
-  void RecordArchiveRead(store::ArchiveRead state) {
-    if (state != store::ArchiveRead::kNone && result_.archive != store::ArchiveRead::kFetching)
+  void RecordArchiveRead(store::Blocked state) {
+    if (store::AwaitsArchive(state) && result_.archive != store::Blocked::kDownloading)
       result_.archive = state;
   }
 
@@ -265,7 +265,7 @@ class Searcher final {
                                       .messages_max_cold = options->max_transfer_count_in_disk,
                                       .hot_bytes = HotBytesOf(*options)},
                                      poll_.filter);
-    if (slice) RecordArchiveRead(slice->archive);
+    if (slice) RecordArchiveRead(slice->blocked);
     return slice;
   }
 
@@ -343,8 +343,8 @@ class Searcher final {
       Result<StoredMessage>& message = *read;
       if (!message.ok()) {
         const StatusCode code = message.status().code();
-        if (code == StatusCode::kBusy) RecordArchiveRead(store::ArchiveRead::kFetching);
-        if (code == StatusCode::kUnavailable) RecordArchiveRead(store::ArchiveRead::kFailed);
+        if (code == StatusCode::kBusy) RecordArchiveRead(store::Blocked::kDownloading);
+        if (code == StatusCode::kUnavailable) RecordArchiveRead(store::Blocked::kArchiveFailed);
         if (!IsPermanentReadError(message.status())) return false;
         search_.counters.lost.Add();
         ++lost_count_;

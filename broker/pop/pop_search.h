@@ -24,8 +24,8 @@ struct PopSearchResult {
   bool messages_available = false;  // Notifications only: a pop may find messages.
   bool stopped_early = false;       // The search stopped after the filter dropped many messages; more remain.
   std::string limit_reason{};       // If not empty, describes the limit that stopped the search.
-  store::ArchiveRead archive = store::ArchiveRead::kNone;  // kFetching if any download is in progress.
-  std::shared_ptr<PopConsumer> throttled{};                // The consumer, if its window was full.
+  store::Blocked archive = store::Blocked::kNo;  // kDownloading if any download is in progress.
+  std::shared_ptr<PopConsumer> throttled{};      // The consumer, if its window was full.
   // For each PopQueue id, a range that includes the offsets that were put in flight.
   std::vector<std::pair<uint64_t, OffsetRun>> delivered{};
 };

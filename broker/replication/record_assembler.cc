@@ -6,7 +6,6 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
-#include "store/api/record_integrity.h"
 #include "store/api/topic_command.h"
 
 namespace orbitmq::broker {
@@ -16,6 +15,20 @@ constexpr int64_t kChunkBytes = int64_t{1} << 20;
 // An upper bound for any record or filler. Even the largest legal maxMessageSize yields a record below 16
 // MiB.
 constexpr int32_t kRecordBytesMax = 256 << 20;
+
+// Whether `bytes` begins with a part of a record.
+bool IsIncomplete(std::string_view bytes) {
+  if (bytes.size() < kRecordPeekBytes) return !bytes.empty();
+  const auto peek = PeekRecord(bytes);
+  return peek.ok() && peek->IsMessage() && peek->total_bytes <= kRecordBytesMax &&
+         peek->total_bytes > std::ssize(bytes);
+}
+
+std::optional<store::RecordIntegrity> IntegrityOfFirst(std::string_view bytes) {
+  const auto view = DecodeMessage(bytes, BodyCheck::kTrust);
+  if (!view.ok()) return std::nullopt;
+  return store::IntegrityOf(bytes.substr(0, static_cast<size_t>(view->total_bytes)), *view);
+}
 
 }  // namespace
 
@@ -40,25 +53,27 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
     }
     const auto record_bytes = static_cast<size_t>(peek->total_bytes);
     if (bytes.size() - at < record_bytes) break;
-    const auto head = ReadRecordHead(bytes.substr(at, record_bytes));
-    if (!filler && (!head || head->log_offset != offset)) {
-      return Status(StatusCode::kCorrupt, StrCat("the record that the master sent at log offset ",
-                                                 offset.value, " contains a different offset"));
-    }
     if (!filler) {
       using enum store::RecordIntegrity;
       const std::string_view record = bytes.substr(at, record_bytes);
       const auto view = DecodeMessage(record, BodyCheck::kTrust);
-      const auto integrity = view.ok() ? store::IntegrityOf(record, *view) : kCorrupt;
+      if (view.ok() && view->log_offset != offset) {
+        return Status(StatusCode::kCorrupt, StrCat("the record that the master sent at log offset ",
+                                                   offset.value, " contains a different offset"));
+      }
+      auto integrity = view.ok() ? store::IntegrityOf(record, *view) : kCorrupt;
+      if (integrity == kSuspect && crc == RecordCrc::kNone) integrity = kBodyIntact;
+      const std::string_view rest = integrity == kSuspect ? bytes.substr(at + record_bytes) : "";
+      if (IsIncomplete(rest)) break;  // The next record may show that the CRC is only stale.
       // Dispatch would trust a corrupt header, and leave a hole in the message's real queue.
-      if (integrity == kCorrupt || (integrity == kSuspect && crc == RecordCrc::kWhole && previous_has_crc)) {
+      if (store::IsCorrupt(previous, integrity, rest.empty() ? std::nullopt : IntegrityOfFirst(rest))) {
         return Status(StatusCode::kCorrupt,
                       StrCat("the master sent a corrupt record at log offset ", offset.value,
                              "; switch to another master, and run mqstore verify on the old one"));
       }
-      previous_has_crc = integrity == kIntact;
+      previous = integrity;
       chunk.last_record = offset;
-      format_level = std::max(format_level, store::FormatLevelOf(record));
+      format_level = std::max(format_level, store::FormatLevelOf(record, *view));
     }
     at += record_bytes;
   }

@@ -8,6 +8,7 @@
 #include "common/base/ids.h"
 #include "common/base/release.h"
 #include "common/message/message_codec.h"
+#include "store/api/record_integrity.h"
 #include "store/api/replicated_log.h"
 
 namespace orbitmq::broker {
@@ -23,9 +24,8 @@ struct RecordAssembler {
   LogOffset begin;                          // Everything below has been passed to the store.
   std::string pending;                      // Starts at `begin`.
   int32_t format_level = kBaseFormatLevel;  // The highest among the records that were taken.
-  // See RecordIntegrity::kSuspect. It starts as true, because a slave that has rejected a record reconnects
-  // there.
-  bool previous_has_crc = true;
+  // Of the last record taken. A slave that has rejected a record reconnects there, and must reject it again.
+  store::RecordIntegrity previous = store::RecordIntegrity::kIntact;
 
   // Removes and returns up to about 1 MiB of complete records from one segment; nullopt if no record is
   // complete yet. kCorrupt: the bytes are not a valid record for this offset. With RecordCrc::kNone, wrong

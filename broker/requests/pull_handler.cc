@@ -85,6 +85,13 @@ std::string_view StatusName(ReadStatus status) {
   return "UNKNOWN";
 }
 
+std::string_view TextOf(store::Blocked why) {
+  if (store::AwaitsArchive(why)) return store::ArchiveReadText(why);
+  return why == store::Blocked::kUnconfirmed
+             ? "the next message is not confirmed: too few replicas are in sync"
+             : "the next message cannot be read now; see the broker's log";
+}
+
 // Maps a read status to Apache's response code. PULL_NOT_FOUND: there is no message yet. PULL_OFFSET_MOVED:
 // the consumer must resume at nextBeginOffset, which is 0 for an empty queue.
 int32_t CodeOf(ReadStatus status, int64_t requested) {
@@ -297,31 +304,22 @@ void PullHandler::AwaitArchive(PullJob job) {
 }
 
 void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
-  if (slice.archive == store::ArchiveRead::kFetching && !job.awaited_archive)
+  if (slice.blocked == store::Blocked::kDownloading && !job.awaited_archive)
     return AwaitArchive(std::move(job));
-  if (slice.archive != store::ArchiveRead::kNone)
-    return Reject(
-        job.request,
-        {ResponseCode::kServiceNotAvailable, std::string(store::ArchiveReadText(slice.archive)), {}});
+  if (slice.blocked != store::Blocked::kNo && slice.record_count == 0) {
+    // An error makes the client back off instead of spinning. At an unreadable message, a slave redirects the
+    // consumer to the master instead.
+    const bool redirects =
+        slice.blocked == store::Blocked::kUnreadable && deps_.options.Get()->broker_id != kMasterId;
+    if (slice.next_begin.value == job.read.offset && !redirects)
+      return Reject(job.request,
+                    {ResponseCode::kServiceNotAvailable, std::string(TextOf(slice.blocked)), {}});
+    slice.status = ReadStatus::kMessageWasRemoving;  // Apache's status for "retry at the next offset".
+  }
   // Pulls of thousands of queues may all have been admitted before the first of them found messages.
   if (slice.record_count > 0 && job.request.peer()->congested())
     return Reject(job.request,
                   {ResponseCode::kFlowControl, "the consumer has not read earlier responses", {}});
-  if (slice.status == ReadStatus::kMessageWasRemoving && slice.next_begin.value == job.read.offset) {
-    // This is a new master with too few replicas. An error makes the client back off instead of spinning.
-    if (const store::Watermarks watermarks = deps_.queues.watermarks();
-        watermarks.dispatched > watermarks.confirmed) {
-      return Reject(job.request, {ResponseCode::kServiceNotAvailable,
-                                  "the next message is not confirmed: too few replicas are in sync",
-                                  {}});
-    }
-    // A slave redirects the consumer to the master instead.
-    if (deps_.options.Get()->broker_id == kMasterId) {
-      return Reject(job.request, {ResponseCode::kServiceNotAvailable,
-                                  "the next message cannot be read now; see the broker's log",
-                                  {}});
-    }
-  }
   if (job.may_wait && !job.log_end_at_overflow && job.read.offset > slice.max.value)
     job.log_end_at_overflow = deps_.queues.watermarks().appended;
   Decision decision = DecideResponse(job, *deps_.options.Get(), slice);

@@ -128,7 +128,7 @@ class Archive {
   // 0.
   virtual bool LacksUnarchivedSegments() const = 0;
   virtual QueueTiers TiersOf(const QueueKey& queue) const = 0;
-  // For a read that returned ArchiveRead::kFetching: completes when it is worth repeating. Fails after at
+  // For a read that returned Blocked::kDownloading: completes when it is worth repeating. Fails after at
   // most three seconds, while the download continues.
   virtual void WhenFetched(const QueueKey& queue, QueueOffset from, Completion<Done> done) = 0;
   // MessageStore::OffsetAtTime over both tiers. May wait for the local disk.
@@ -150,18 +150,18 @@ class Archive {
   virtual void Verify(std::string cursor, VerifyDepth depth, Completion<ArchiveVerification> done) = 0;
 };
 
-// The text for a client whose read returned `state`, which is not ArchiveRead::kNone.
-inline std::string_view ArchiveReadText(ArchiveRead state) {
-  return state == ArchiveRead::kFetching
+// The text for a client whose read returned `state`, for which AwaitsArchive holds.
+inline std::string_view ArchiveReadText(Blocked state) {
+  return state == Blocked::kDownloading
              ? "the messages are still being downloaded from tiered storage; retry"
              : "tiered storage cannot be read now; retry, and see mqadmin doctor if this persists";
 }
 
 // OK unless the slice lacks archived messages: kBusy during their download, otherwise kUnavailable.
 inline Status CheckArchiveRead(const QueueSlice& slice) {
-  if (slice.archive == ArchiveRead::kNone) return {};
-  if (slice.archive == ArchiveRead::kFetching) return {StatusCode::kBusy, "a download from tiered storage"};
-  return {StatusCode::kUnavailable, ArchiveReadText(slice.archive)};
+  if (!AwaitsArchive(slice.blocked)) return {};
+  if (slice.blocked == Blocked::kDownloading) return {StatusCode::kBusy, "a download from tiered storage"};
+  return {StatusCode::kUnavailable, ArchiveReadText(slice.blocked)};
 }
 
 }  // namespace orbitmq::store

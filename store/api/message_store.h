@@ -154,7 +154,7 @@ struct ReadLimits {
   // message is returned as a separate record if this is false, if there is a filter, or if the read starts in
   // the middle of a batch.
   bool whole_batches = false;
-  // Stop before the first unconfirmed record. If that leaves the result empty, the caller should retry.
+  // Stop before the first unconfirmed record.
   bool confirmed_only = false;
   // Raises both count limits up to this number, as far as the records are so close together in the log that
   // reading them costs no more than reading the usual number of scattered ones. The byte limits still apply.
@@ -167,7 +167,7 @@ struct ReadLimits {
 enum class ReadStatus : uint8_t {
   kFound,
   kNoMatchedMessage,
-  kMessageWasRemoving,
+  kMessageWasRemoving,  // It has only skipped messages whose segment was just deleted.
   kOffsetFoundNull,
   kOffsetOverflowBadly,
   kOffsetOverflowOne,
@@ -176,13 +176,18 @@ enum class ReadStatus : uint8_t {
   kNoMessageInQueue,
 };
 
-// Why archived messages are missing from a slice. Its status is then kMessageWasRemoving, and it does not
-// advance.
-enum class ArchiveRead : uint8_t {
-  kNone,
-  kFetching,  // They are being downloaded; see Archive::WhenFetched.
-  kFailed,    // A later read tries again.
+// Why a read has stopped at a message that exists. The reader must retry at QueueSlice::next_begin, because
+// the message may become readable, here or on another replica (decision 0179).
+enum class Blocked : uint8_t {
+  kNo,
+  kUnconfirmed,    // See ReadLimits::confirmed_only.
+  kDownloading,    // From tiered storage; see Archive::WhenFetched.
+  kArchiveFailed,  // A later read starts another download.
+  kUnreadable,     // See QueueSlice::failure.
 };
+constexpr bool AwaitsArchive(Blocked why) {
+  return why == Blocked::kDownloading || why == Blocked::kArchiveFailed;
+}
 
 struct QueueSlice {
   ReadStatus status = ReadStatus::kNoMatchedLogicQueue;
@@ -196,10 +201,9 @@ struct QueueSlice {
   int32_t message_count = 0;         // Exceeds record_count if the slice contains unsplit batches.
   bool skipped_deleted = false;      // It skips messages whose segment has just been deleted.
   bool skipped_removed = false;      // It skips messages that a repair has removed.
-  // Why the local message at next_begin cannot be read: kCorrupt for its record or its unit, or the error of
-  // the system. No reader may pass it, because another replica may have it (decision 0179).
+  Blocked blocked = Blocked::kNo;
+  // With Blocked::kUnreadable: kCorrupt for the record or its unit, or the error of the system.
   Status failure{};
-  ArchiveRead archive = ArchiveRead::kNone;
 };
 
 struct OffsetRange {

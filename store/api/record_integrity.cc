@@ -16,8 +16,8 @@ bool LooksOverwritten(std::string_view properties) {
   return properties[at - 1] != kPropertyEnd && properties.substr(at).starts_with(property::kCrc32);
 }
 
-}  // namespace
-
+// Like CheckRecordCrc, but kAbsent for a producer's properties that only resemble a record CRC. With record
+// CRCs off, the broker removes only a well-formed one.
 RecordCrcCheck CheckWellFormedCrc(std::string_view record, const MessageView& view) {
   const RecordCrcCheck crc = CheckRecordCrc(record, view);
   if (crc != RecordCrcCheck::kDiffers) return crc;
@@ -26,6 +26,8 @@ RecordCrcCheck CheckWellFormedCrc(std::string_view record, const MessageView& vi
                                                                                 : RecordCrcCheck::kAbsent;
 }
 
+}  // namespace
+
 RecordIntegrity IntegrityOf(std::string_view record, const MessageView& view) {
   const RecordCrcCheck crc = CheckWellFormedCrc(record, view);
   if (crc == RecordCrcCheck::kMatches) return RecordIntegrity::kIntact;
@@ -33,6 +35,14 @@ RecordIntegrity IntegrityOf(std::string_view record, const MessageView& view) {
   const bool overwritten = crc == RecordCrcCheck::kAbsent && LooksOverwritten(view.properties);
   return overwritten || crc == RecordCrcCheck::kDiffers ? RecordIntegrity::kSuspect
                                                         : RecordIntegrity::kBodyIntact;
+}
+
+bool IsCorrupt(std::optional<RecordIntegrity> previous, RecordIntegrity record,
+               std::optional<RecordIntegrity> next) {
+  using enum RecordIntegrity;
+  if (record != kSuspect) return record == kCorrupt;
+  const auto beside = [&](RecordIntegrity integrity) { return previous == integrity || next == integrity; };
+  return beside(kIntact) && !beside(kBodyIntact) && !beside(kSuspect);
 }
 
 }  // namespace orbitmq::store

@@ -34,12 +34,11 @@ std::string TopicCommand::Encode() const {
   return StrCat(text, action == Action::kExpire ? "expire " : "forget ", Join(pairs, " "));
 }
 
-int32_t FormatLevelOf(std::string_view record) {
-  const auto view = DecodeMessage(record, BodyCheck::kTrust);
-  if (!view.ok() || view->topic != names::kMetadataTopic || !WrittenByBroker(*view)) return kBaseFormatLevel;
-  const auto level = ParseInt<int32_t>(FindProperty(view->properties, kFormatLevelProperty).value_or(""));
+int32_t FormatLevelOf(std::string_view record, const MessageView& view) {
+  if (view.topic != names::kMetadataTopic || !WrittenByBroker(view)) return kBaseFormatLevel;
+  const auto level = ParseInt<int32_t>(FindProperty(view.properties, kFormatLevelProperty).value_or(""));
   const bool intact = level && DecodeMessage(record, BodyCheck::kVerifyCrc).ok() &&
-                      CheckRecordCrc(record, *view) != RecordCrcCheck::kDiffers;
+                      CheckRecordCrc(record, view) != RecordCrcCheck::kDiffers;
   return intact ? *level : kBaseFormatLevel;
 }
 

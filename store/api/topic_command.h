@@ -51,8 +51,8 @@ inline bool WrittenByBroker(const MessageView& record) { return record.born_host
 // The property in which a record of names::kMetadataTopic states its format level, unless that is 1.
 inline constexpr std::string_view kFormatLevelProperty = "ORBITMQ_FORMAT_LEVEL";
 // The level of an intact metadata record, and kBaseFormatLevel for anything else. Cheap enough to call for
-// every record.
-int32_t FormatLevelOf(std::string_view record);
+// every record. `view` is the decoded `record`.
+int32_t FormatLevelOf(std::string_view record, const MessageView& view);
 
 // nullopt if the record is not a command.
 std::optional<TopicCommand> TopicCommandOf(const MessageView& record);

@@ -20,7 +20,7 @@ constexpr int64_t kDownloadBytesMax = 8 << 20;
 constexpr int64_t kSpanBytesMax = 2 << 20;
 constexpr int64_t kSegmentsPerDownloadMax = 8;
 
-Status ClientError(ArchiveRead state) {
+Status ClientError(Blocked state) {
   return Status(StatusCode::kUnavailable, ArchiveReadText(state)).WithRetriable(true);
 }
 
@@ -71,7 +71,7 @@ ArchiveReader::Lookup ArchiveReader::Find(const ArchivedQueue& queue, QueueOffse
     if (block == nullptr) {
       const auto fetch = fetches_.find(position);
       const bool running = fetch != fetches_.end() && !fetch->second.failed_until;
-      return {.state = running ? ArchiveRead::kFetching : ArchiveRead::kFailed};
+      return {.state = running ? Blocked::kDownloading : Blocked::kArchiveFailed};
     }
   }
   // If the cache is too small for the readers, reading ahead would evict blocks before they are read.
@@ -131,7 +131,7 @@ template <class T>
 void ArchiveReader::Submit(const std::string& topic, Async<T> job, Completion<T> done) {
   // A job that is dropped delivers kCancelled here.
   Completion<T> reply = [done = std::move(done)](Result<T> result) mutable {
-    done(result.ok() ? std::move(result) : Result<T>(ClientError(ArchiveRead::kFailed)));
+    done(result.ok() ? std::move(result) : Result<T>(ClientError(Blocked::kArchiveFailed)));
   };
   Task start = [this, topic, job = std::move(job), reply = std::move(reply)]() mutable {
     auto finish = [this, topic, reply = std::move(reply)](Result<T> result) mutable {
@@ -209,7 +209,7 @@ void ArchiveReader::Poll() {
     if (stopped_ && overdue.empty()) return;
   }
   if (!dropped.empty()) errors_.Record({StatusCode::kTimeout, "reads have waited too long for the bucket"});
-  for (Completion<Done>& waiter : overdue) waiter(ClientError(ArchiveRead::kFetching));
+  for (Completion<Done>& waiter : overdue) waiter(ClientError(Blocked::kDownloading));
 }
 
 void ArchiveReader::Stop() {
@@ -358,7 +358,7 @@ Async<ArchiveReader::BlockPointer> ArchiveReader::GetBlock(const ArchivedQueue& 
 void ArchiveReader::FindTime(const ArchivedQueue& queue, WallTime time, Completion<QueueOffset> done) {
   auto finish = [this, queue, done = std::move(done)](Result<QueueOffset> offset) mutable {
     const auto current = deps_.catalogs.Find(queue.key);
-    if (!current || current->id != queue.id) offset = ClientError(ArchiveRead::kFailed);
+    if (!current || current->id != queue.id) offset = ClientError(Blocked::kArchiveFailed);
     done(std::move(offset));
   };
   Submit<QueueOffset>(queue.key.topic, SearchTime(queue, time), std::move(finish));

@@ -49,7 +49,7 @@ class ArchiveReader final {
   };
   struct Lookup {
     std::shared_ptr<const Block> block{};
-    ArchiveRead state = ArchiveRead::kNone;  // Why there is no block.
+    Blocked state = Blocked::kNo;  // Why there is no block.
   };
   // Finds the block for `at`, which must be within `queue`, or starts its download. Reads ahead below
   // `read_ahead_end`.

@@ -36,44 +36,29 @@ Result<Progress> SegmentChecker::Step() {
                            " is unreadable; switch to another master, or run mqstore repair"));
     }
     const MessageView& record = scanner_.record();
-    std::optional<CrcState> state;
-    if (found == LogScanner::Found::kRecord)
-      state = {record.log_offset, CheckWellFormedCrc(scanner_.record_bytes(), record)};
-    // The first record of the next segment is only a neighbour.
-    const bool last = !state || record.log_offset >= end_;
-    if (!last) {
-      const bool archived = IsQueued(record.sys_flag) && IsArchivedTopic(record.topic);
-      if (Status s = archived && !IsUploaded(record) ? CheckOmission(record) : Status(); !s.ok()) return s;
-      // If the CRC differs, the flag or topic that exempts the record may be what is corrupt.
-      state->suspect =
-          (state->crc == RecordCrcCheck::kDiffers || (archived && state->crc == RecordCrcCheck::kAbsent)) &&
-          record.log_offset >= context_.catalogs.EmptiedAt(record.topic);
-    }
-    // A record without space for a CRC says nothing about its broker.
-    if (state && state->crc == RecordCrcCheck::kNoSpace) state.reset();
-    if (Status s = state || last ? CheckPreviousCrc(state) : Status(); !s.ok()) return s;
-    if (last) return Progress::kIdle;
+    if (found != LogScanner::Found::kRecord || record.log_offset >= end_) return Progress::kIdle;
+    // Also for a record that is not archived: the flag or topic that exempts it may be what is corrupt.
+    if (Status s = CheckIntegrity(); !s.ok()) return s;
+    if (!IsQueued(record.sys_flag) || !IsArchivedTopic(record.topic) || IsUploaded(record)) continue;
+    if (Status s = CheckOmission(record); !s.ok()) return s;
   }
   return Progress::kMore;
 }
 
-// A broker writes record CRCs always or never, and Apache's then copies stale ones into other records. The
-// neighbours tell which applies. CrcRanges would not do, because the members of a replica group have none.
-Status SegmentChecker::CheckPreviousCrc(std::optional<CrcState> next) {
-  const auto checked = std::exchange(previous_, next);
-  const auto before = std::exchange(before_previous_, checked);
-  if (!checked || !checked->suspect || context_.store_options.record_crc == RecordCrc::kNone) return {};
-  bool beside_valid = false;
-  bool beside_invalid = false;
-  for (const auto& neighbour : {before, next}) {
-    if (neighbour) (neighbour->crc == RecordCrcCheck::kMatches ? beside_valid : beside_invalid) = true;
-  }
-  if (!beside_valid || (beside_invalid && checked->crc == RecordCrcCheck::kAbsent)) return {};
-  return {
-      StatusCode::kCorrupt,
-      StrCat("the record at log offset ", checked->record.value,
-             " has a wrong or missing record CRC; switch to another master, and replace this store. Only if "
-             "every replica reports it, set enabledAppendPropCRC=false until it is uploaded")};
+Status SegmentChecker::CheckIntegrity() {
+  if (context_.store_options.record_crc == RecordCrc::kNone) return {};
+  const MessageView& record = scanner_.record();
+  const RecordIntegrity integrity = scanner_.integrity();
+  const auto previous = std::exchange(previous_, integrity);
+  const auto next = integrity == RecordIntegrity::kSuspect
+                        ? IntegrityAt(context_.commit_log, scanner_.position())
+                        : std::nullopt;
+  if (!IsCorrupt(previous, integrity, next) || record.log_offset < context_.catalogs.EmptiedAt(record.topic))
+    return {};
+  return {StatusCode::kCorrupt,
+          StrCat("the record at log offset ", record.log_offset.value,
+                 " has a wrong record CRC; switch to another master, and replace this store. Only if "
+                 "every replica reports it, set enabledAppendPropCRC=false until it is uploaded")};
 }
 
 bool SegmentChecker::IsUploaded(const MessageView& record) const {

@@ -10,7 +10,7 @@
 namespace orbitmq::store {
 
 // Scans a full segment before a catalog lets all replicas delete it. It finds what a SegmentPacker cannot: a
-// message that a corrupt consume queue has left out of the manifest, and a wrong or missing record CRC.
+// message that a corrupt consume queue has left out of the manifest, and a wrong record CRC.
 // Rules: docs/internals/store-format/archive.md "Checks".
 //
 // Threads: the context's executor. Blocks on the local disk.
@@ -24,13 +24,7 @@ class SegmentChecker final {
   Result<Progress> Step();
 
  private:
-  struct CrcState {
-    LogOffset record{};
-    RecordCrcCheck crc = RecordCrcCheck::kAbsent;
-    bool suspect = false;  // It lacks a valid CRC, and consumers may still need it.
-  };
-  // `next` is nullopt at the end.
-  Status CheckPreviousCrc(std::optional<CrcState> next);
+  Status CheckIntegrity();  // Of the scanner's record.
   bool IsUploaded(const MessageView& record) const;
   Status CheckOmission(const MessageView& record) const;
   // Whether the consume queue has hidden or replaced the record, and has not lost it.
@@ -43,8 +37,7 @@ class SegmentChecker final {
   const Manifest& manifest_;
   const LogOffset end_;
   LogScanner scanner_;
-  std::optional<CrcState> before_previous_;
-  std::optional<CrcState> previous_;
+  std::optional<RecordIntegrity> previous_;
 };
 
 }  // namespace orbitmq::store

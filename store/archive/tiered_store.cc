@@ -167,7 +167,8 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
   const bool deleted = local->status == ReadStatus::kOffsetTooSmall ||
                        local->status == ReadStatus::kOffsetFoundNull || local->skipped_deleted;
   // The archive may also have a message that has become corrupt since its upload.
-  const bool corrupt = local->skipped_removed || (!local->failure.ok() && local->next_begin == from);
+  const bool corrupt =
+      local->skipped_removed || (local->blocked == Blocked::kUnreadable && local->next_begin == from);
   if (!deleted && !corrupt) return local;
   const auto archived = ArchivedPart(params.queue, range->max);
   const bool unarchived = !archived || from >= archived->end;
@@ -178,13 +179,13 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
   slice.min = local->min;
   slice.max = range->max;
   slice.status = ReadStatus::kOffsetTooSmall;
-  const auto retry_later = [&](ArchiveRead why) {
-    slice.status = ReadStatus::kMessageWasRemoving;
+  const auto retry_later = [&](Blocked why) {
+    slice.status = ReadStatus::kNoMatchedMessage;
     slice.next_begin = from;
-    slice.archive = why;
+    slice.blocked = why;
     return slice;
   };
-  if (unarchived) return retry_later(ArchiveRead::kFailed);
+  if (unarchived) return retry_later(Blocked::kArchiveFailed);
   if (from < archived->min) {
     slice.next_begin = from < slice.min ? slice.min : archived->min;
     return local->next_begin <= archived->min ? local : slice;
@@ -194,7 +195,7 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
       params.limits.messages_max > 1 ? std::min(local_min, archived->end) : from;
   const auto [block, state] = parts_->reader.Find(*archived, from, read_ahead_end);
   if (block == nullptr) {
-    if (state == ArchiveRead::kFailed && BugInjected(Bug::kArchiveSkipsFailedRead)) return local;
+    if (state == Blocked::kArchiveFailed && BugInjected(Bug::kArchiveSkipsFailedRead)) return local;
     return retry_later(state);
   }
   if (from >= block->first) return deps_.local.ReadBlock(params, block->content, std::move(slice));
@@ -237,7 +238,8 @@ void TieredStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundar
   if (const QueueTiers tiers = TiersOf(queue); IsGapUndecided(queue.topic) && local <= tiers.local_min &&
                                                tiers.archived_end < tiers.local_min &&
                                                (!archived || time >= archived->newest)) {
-    return done(Status(StatusCode::kUnavailable, ArchiveReadText(ArchiveRead::kFailed)).WithRetriable(true));
+    return done(
+        Status(StatusCode::kUnavailable, ArchiveReadText(Blocked::kArchiveFailed)).WithRetriable(true));
   }
   if (!archived) return done(local);
   // The upper boundary precedes the first newer message.

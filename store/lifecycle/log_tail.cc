@@ -29,9 +29,8 @@ LogTail::LogTail(Dependencies deps, Evidence evidence, LogOffset previous, LogOf
     : deps_(deps),
       evidence_(evidence),
       scanner_(deps.commit_log, from, LogScanner::BodyChecks::kVerify, &deps.crc_ranges) {
-  if (previous >= from || previous < deps.commit_log.min()) return;
-  LogScanner before(deps.commit_log, previous, LogScanner::BodyChecks::kTrust);
-  if (before.Next() == LogScanner::Found::kRecord) follows_record_crc_ = before.HasValidRecordCrc();
+  if (previous < from && previous >= deps.commit_log.min())
+    previous_ = IntegrityAt(deps.commit_log, previous);
 }
 
 Result<bool> LogTail::Next() {
@@ -41,12 +40,14 @@ Result<bool> LogTail::Next() {
   if (found == LogScanner::Found::kCorrupt) reason_ = scanner_.why().text();
   if (found == LogScanner::Found::kRecord) {
     const MessageView& record = scanner_.record();
-    const bool intact = scanner_.HasValidRecordCrc();
-    const Result<bool> partly_written = intact ? false : IsPartlyWritten();
+    const RecordIntegrity integrity = scanner_.integrity();
+    const Result<bool> partly_written = integrity == RecordIntegrity::kIntact ? false : IsPartlyWritten();
     if (!partly_written.ok()) return partly_written.status();
     if (!*partly_written) {
-      if (Status s = intact ? Status() : CheckUncoveredCrc(); !s.ok()) return s;
-      follows_record_crc_ = intact;
+      if (integrity == RecordIntegrity::kSuspect) {
+        if (Status s = CheckSuspectRecord(); !s.ok()) return s;
+      }
+      previous_ = integrity;
       newest_time_ms_ = std::max(newest_time_ms_, ToEpochMillis(record.store_time));
       return true;
     }
@@ -73,21 +74,16 @@ Result<bool> LogTail::IsPartlyWritten() const {
 }
 
 // A replica has no CRC ranges. With a corrupt header, the record would enter the wrong queue, where no reader
-// misses it. See RecordIntegrity::kSuspect.
-Status LogTail::CheckUncoveredCrc() {
+// misses it.
+Status LogTail::CheckSuspectRecord() const {
   const LogOffset at = scanner_.record().log_offset;
-  if (follows_record_crc_ == false || deps_.options.record_crc == RecordCrc::kNone ||
-      IntegrityOf(scanner_.record_bytes(), scanner_.record()) != RecordIntegrity::kSuspect)
+  const auto next = IntegrityAt(deps_.commit_log, end_);
+  // If another broker took over at this record, the previous one shows nothing.
+  const bool maybe_first_of_another =
+      deps_.crc_ranges.EndsAt(at) || (!next && (!evidence_.clears_tail || end_ > evidence_.flushed));
+  if (deps_.options.record_crc == RecordCrc::kNone || maybe_first_of_another ||
+      !IsCorrupt(previous_, RecordIntegrity::kSuspect, next))
     return {};
-  LogScanner next(deps_.commit_log, end_, LogScanner::BodyChecks::kTrust);
-  const auto found = next.Next();
-  if (found == LogScanner::Found::kFailed) return next.why();
-  const bool corrupt =
-      found == LogScanner::Found::kRecord
-          ? next.HasValidRecordCrc()
-          : follows_record_crc_ == true && evidence_.clears_tail && end_ <= evidence_.flushed;
-  // At the end of a range, another broker took over.
-  if (!corrupt || std::ranges::count(deps_.crc_ranges.ranges(), at, &CrcRanges::Range::end) > 0) return {};
   return CorruptBeforeEnd(
       StrCat(deps_.commit_log.Find(at)->path(), ": the record CRC is wrong at log offset ", at.value),
       "enabledAppendPropCRC=false accepts the message, whose body is intact");

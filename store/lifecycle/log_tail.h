@@ -51,7 +51,7 @@ class LogTail final {
   // Whether a crash has left a part of the current record unwritten. It has no valid record CRC, so this is a
   // guess: a producer can put zeros into properties too.
   Result<bool> IsPartlyWritten() const;
-  Status CheckUncoveredCrc();
+  Status CheckSuspectRecord() const;
   Status ExamineEnd(LogScanner::Found found);
   // Whether a crash can explain the invalid bytes at end_, although a valid record follows at `next`, or may
   // follow.
@@ -60,7 +60,7 @@ class LogTail final {
   Dependencies deps_;
   const Evidence evidence_;
   LogScanner scanner_;
-  std::optional<bool> follows_record_crc_;  // Whether the previous record has a valid one, if that is known.
+  std::optional<RecordIntegrity> previous_;  // Of the record before the current one.
   int64_t newest_time_ms_ = 0;
   LogOffset end_;
   LogOffset data_end_;  // After the last non-zero byte.

@@ -277,8 +277,8 @@ bool Retention::IsExpired(const SegmentFile& segment) const {
        next = log.FirstAtOrAfter(next->end())) {
     LogScanner scanner(log, next->begin(), LogScanner::BodyChecks::kTrust);
     if (scanner.Next() != LogScanner::Found::kRecord) continue;
-    const bool suspect =
-        CheckWellFormedCrc(scanner.record_bytes(), scanner.record()) == RecordCrcCheck::kDiffers;
+    const RecordIntegrity integrity = scanner.integrity();
+    const bool suspect = integrity == RecordIntegrity::kSuspect || integrity == RecordIntegrity::kCorrupt;
     if (suspect && scanner.Next() != LogScanner::Found::kRecord) continue;
     return scanner.record().store_time + retention <= deps_.clock.Wall();
   }

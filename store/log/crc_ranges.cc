@@ -105,6 +105,8 @@ bool CrcRanges::Covers(LogOffset at) const {
   return after != ranges_.begin() && at < std::prev(after)->end;
 }
 
+bool CrcRanges::EndsAt(LogOffset at) const { return std::ranges::count(ranges_, at, &Range::end) > 0; }
+
 void CrcRanges::Clip(LogOffset min, LogOffset end, LogOffset last_record) {
   std::erase_if(ranges_, [&](const Range& range) { return range.end <= min || range.begin >= end; });
   if (!ranges_.empty() && ranges_.back().end > end) {

@@ -48,6 +48,8 @@ class CrcRanges final {
 
   // Whether the record at `at` must end in a matching CRC.
   bool Covers(LogOffset at) const;
+  // Whether a range ends at `at`, so that another broker may have written the record there.
+  bool EndsAt(LogOffset at) const;
   bool empty() const { return ranges_.empty(); }
   const std::vector<Range>& ranges() const { return ranges_; }
 

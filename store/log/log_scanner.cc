@@ -5,6 +5,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/strings.h"
+#include "store/api/inner_batch.h"
 
 namespace orbitmq::store {
 namespace {
@@ -163,6 +164,13 @@ LogScanner::Found LogScanner::Next() {
     position_ += total;
     return Found::kRecord;
   }
+}
+
+std::optional<RecordIntegrity> IntegrityAt(const CommitLog& log, LogOffset at) {
+  LogScanner scanner(log, at, LogScanner::BodyChecks::kTrust);
+  if (scanner.Next() != LogScanner::Found::kRecord || !IsQueued(scanner.record().sys_flag))
+    return std::nullopt;
+  return scanner.integrity();
 }
 
 }  // namespace orbitmq::store

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "common/message/message_codec.h"
+#include "store/api/record_integrity.h"
 #include "store/log/commit_log.h"
 #include "store/log/crc_ranges.h"
 
@@ -31,9 +33,9 @@ class LogScanner final {
   std::string_view record_bytes() const { return record_bytes_; }  // The complete record.
   // Whether the record had a matching record CRC, which proves header, topic and properties intact.
   bool record_crc_checked() const { return record_crc_checked_; }
-  // The same, but also checks a record outside the CRC ranges.
-  bool HasValidRecordCrc() const {
-    return record_crc_checked_ || CheckRecordCrc(record_bytes_, record_) == RecordCrcCheck::kMatches;
+  // What the record's checksums show, also outside the CRC ranges.
+  RecordIntegrity integrity() const {
+    return record_crc_checked_ ? RecordIntegrity::kIntact : IntegrityOf(record_bytes_, record_);
   }
   // Whether a disk sector of the record is missing: a power loss may persist a record's first sectors but
   // leave the last ones zero. Intended for records without a checked record CRC. Only their body has a CRC,
@@ -67,5 +69,9 @@ class LogScanner final {
   std::string buffer_;
   size_t buffered_ = 0;
 };
+
+// Fetches a neighbour for IsCorrupt: the record at `at`, or after the filler there. nullopt if it cannot be
+// read, or is the padding of a repair. Threads: any that may block.
+std::optional<RecordIntegrity> IntegrityAt(const CommitLog& log, LogOffset at);
 
 }  // namespace orbitmq::store

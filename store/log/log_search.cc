@@ -43,11 +43,10 @@ Result<bool> IsRecord(LogScanner scanner) {
 
 }  // namespace
 
-Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from, LogOffset to) {
+Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from) {
   LogOffset end = from;
   std::string chunk;
   for (const auto all = log.segments(); const auto& segment : *all) {
-    if (segment->begin() >= to) break;
     for (LogOffset at = std::max(from, segment->begin()); at < segment->end(); at += kSearchChunkBytes) {
       const auto data = segment->SkipHole(at);
       if (!data.ok()) return data;
@@ -78,10 +77,9 @@ Result<std::optional<LogOffset>> FindRecordAfter(const CommitLog& log, LogOffset
                       StrCat("too many false record heads follow log offset ", corrupt.value,
                              "; replace this replica, or restore ", segment->path()));
       }
-      const Result<LogOffset> accepted = at != boundary && filter ? filter(at) : at;
-      if (!accepted.ok()) return accepted.status();
-      from = std::max(*accepted, at + 1);
-      if (*accepted != at) continue;
+      const LogOffset accepted = at != boundary && filter ? filter(at) : at;
+      from = std::max(accepted, at + 1);
+      if (accepted != at) continue;
       const auto valid = IsRecord({log, at, LogScanner::BodyChecks::kVerify, &ranges});
       if (!valid.ok()) return valid.status();
       if (*valid && at != corrupt) return std::optional(at);

@@ -15,13 +15,12 @@ inline constexpr int64_t kLargestRecordBytes = limits::kMessageBodyBytesMax + li
 // Searches in a part of the log that is not a sequence of valid records. They skip holes in the files, and
 // fail if a read does. Threads: any that may block.
 
-// The position after the last non-zero byte from `from` on, in the segments that begin below `to`; `from` if
-// there is none.
-Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from, LogOffset to = {INT64_MAX});
+// The position after the last non-zero byte from `from` on; `from` if there is none.
+Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from);
 
 // Judges a record head that only a search has found, and that may therefore be part of a body. Returns `head`
 // to accept it, or the later position at which the search continues.
-using HeadFilter = std::function<Result<LogOffset>(LogOffset head)>;
+using HeadFilter = std::function<LogOffset(LogOffset head)>;
 
 // The first valid record after the invalid bytes at `corrupt`; nullopt if there is none. Does not look inside
 // a corrupt record whose structure is intact. kCorrupt if there are too many false heads to check.

@@ -42,35 +42,4 @@ bool RecordLocator::Holds(const QueueKey& queue, QueueOffset at, LogOffset posit
   return record.ok() && record->Holds(at);
 }
 
-std::optional<LogOffset> RecordLocator::FindOneBitAway(const QueueKey& queue, QueueOffset at,
-                                                       LogOffset position, LogOffset low,
-                                                       LogOffset high) const {
-  for (uint64_t bit = 1; bit != 0; bit <<= 1) {
-    const LogOffset other{position.value ^ static_cast<int64_t>(bit)};
-    if (other >= low && other < high && Holds(queue, at, other) && IsRecordBoundary(other)) return other;
-  }
-  return std::nullopt;
-}
-
-// A producer can forge a record inside a message, but cannot hide the head of that message.
-bool RecordLocator::IsRecordBoundary(LogOffset position) const {
-  constexpr int64_t kStepBytes = int64_t{64} << 10;
-  const auto segment = log_.Find(position);
-  if (segment == nullptr) return false;
-  const LogOffset lowest = std::max(segment->begin(), position + -kLargestRecordBytes);
-  for (LogOffset end = position; end > lowest; end += -kStepBytes) {
-    const LogOffset from = std::max(lowest, end + -kStepBytes);
-    const auto read = ReadUpTo(*segment, from, end - from + int64_t{kRecordHeadBytes});
-    if (!read.ok()) return false;
-    const std::string_view bytes = *read;
-    for (size_t i = FindRecordBegin(bytes, 0); i < static_cast<size_t>(end - from);
-         i = FindRecordBegin(bytes, i + 1)) {
-      const auto head = ReadRecordHead(bytes.substr(i));
-      const LogOffset begin = from + static_cast<int64_t>(i);
-      if (head && head->log_offset == begin && begin + head->total_bytes > position) return false;
-    }
-  }
-  return true;
-}
-
 }  // namespace orbitmq::store

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <optional>
-
 #include "store/api/message_store.h"
 #include "store/log/commit_log.h"
 
@@ -24,15 +22,10 @@ class RecordLocator final {
   };
   // kNotFound if no record of `queue` starts at `position`, or a read error.
   Result<Record> Find(const QueueKey& queue, LogOffset position) const;
-  // The methods below take a read error for the absence of a record.
+  // False after a read error.
   bool Holds(const QueueKey& queue, QueueOffset at, LogOffset position) const;
-  // The position of message `at`, if that is in [low, high) and differs from `position` in exactly one bit.
-  std::optional<LogOffset> FindOneBitAway(const QueueKey& queue, QueueOffset at, LogOffset position,
-                                          LogOffset low, LogOffset high) const;
 
  private:
-  bool IsRecordBoundary(LogOffset position) const;
-
   const CommitLog& log_;
 };
 

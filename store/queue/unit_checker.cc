@@ -21,11 +21,7 @@ std::optional<LogOffset> UnitChecker::PositionOf(int64_t number) const {
   const LogOffset position = stored->unit.log_offset;
   if (records_.Holds(queue_.key(), stored->first, position)) return position;
   const auto previous = queue_.UnitAt(number - 1);
-  const auto next = queue_.UnitAt(number + 1);
   const LogOffset low = previous ? previous->unit.log_offset : LogOffset{0};
-  const LogOffset high = next ? RecordEndOf(next->unit) : LogOffset{INT64_MAX};
-  if (const auto found = records_.FindOneBitAway(queue_.key(), stored->first, position, low, high))
-    return found;
   // A zeroed sector can end inside the log offset.
   const bool in_order = position.value >= 0 && position >= low && (!previous || HasPosition(previous->unit));
   return in_order && HasPosition(stored->unit) ? std::optional(position) : std::nullopt;
@@ -34,14 +30,10 @@ std::optional<LogOffset> UnitChecker::PositionOf(int64_t number) const {
 std::optional<LogOffset> UnitChecker::EndOfRecord(int64_t number) const {
   const auto stored = queue_.UnitAt(number);
   if (!stored) return std::nullopt;
-  std::optional position = stored->unit.log_offset;
-  auto record = records_.Find(queue_.key(), *position);
-  if (!record.ok() || !record->Holds(stored->first)) {
-    position = PositionOf(number);
-    if (!position) return std::nullopt;
-    record = records_.Find(queue_.key(), *position);
-  }
-  return RecordEndOf({*position, record.ok() ? record->bytes : stored->unit.record_bytes});
+  const LogOffset position = stored->unit.log_offset;
+  const auto record = records_.Find(queue_.key(), position);
+  if (!(record.ok() && record->Holds(stored->first)) && !PositionOf(number)) return std::nullopt;
+  return RecordEndOf({position, record.ok() ? record->bytes : stored->unit.record_bytes});
 }
 
 Result<bool> UnitChecker::Confirms(const QueueUnit& unit, QueueOffset at) const {
@@ -168,7 +160,7 @@ Result<QueueOffset> UnitChecker::FirstToDrop(LogOffset log_end, ConsumeQueue::En
       first = at;
     }
   }
-  return first < max && PositionOf(first.value).value_or(log_end) < log_end ? first + 1 : first;
+  return first;
 }
 
 bool UnitChecker::MatchesRecord(const BatchUnit& batch) const {

@@ -39,7 +39,7 @@ class UnitChecker final {
   Status CheckBatchEnd() const;
 
  private:
-  // Where the unit's record starts, even if a bit has flipped. nullopt if the unit is zeroed or out of order.
+  // Where the unit's record starts. nullopt if the unit is zeroed or out of order.
   std::optional<LogOffset> PositionOf(int64_t number) const;
   // The first unit whose log offset is at or above `at`; the end if there is none.
   QueueOffset FirstAtOrAfter(LogOffset at, OffsetRange range) const;

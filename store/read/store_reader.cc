@@ -14,6 +14,7 @@
 #include "store/api/inner_batch.h"
 #include "store/api/limits.h"
 #include "store/api/record_integrity.h"
+#include "store/log/log_scanner.h"
 #include "store/queue/light_queues.h"
 #include "store/queue/unit_checker.h"
 #include "store/read/log_view.h"
@@ -98,25 +99,12 @@ std::optional<LogOffset> FindRecordBefore(const CommitLog& log, LogOffset end) {
   return std::nullopt;
 }
 
-// Whether the records around `record` show that its broker wrote record CRCs; see RecordIntegrity::kSuspect.
-bool IsAmongRecordCrcs(const StoreReader& reader, const CommitLog& log, const MessageView& record) {
-  using enum RecordIntegrity;
-  constexpr int kSuspectRunMax = 16;
-  // Advances `at`. kCorrupt stands for anything that shows nothing, such as the padding of a repair.
-  const auto examine = [&reader](LogOffset& at) {
-    const auto bytes = reader.ReadAt(at);
-    const auto view = bytes.ok() ? DecodeMessage(bytes->view(), BodyCheck::kTrust) : bytes.status();
-    if (!view.ok() || !IsQueued(view->sys_flag)) return kCorrupt;
-    at += view->total_bytes;
-    return IntegrityOf(bytes->view(), *view);
-  };
-  LogOffset at = record.log_offset + record.total_bytes;
-  RecordIntegrity next = kSuspect;
-  for (int i = 0; i < kSuspectRunMax && next == kSuspect; ++i) next = examine(at);
-  if (next == kBodyIntact || next == kSuspect) return false;
-  auto before = FindRecordBefore(log, record.log_offset);
-  const RecordIntegrity previous = before ? examine(*before) : kCorrupt;
-  return previous == kIntact || (previous != kBodyIntact && next == kIntact);
+// Reads megabytes of the log.
+bool IsSuspectCorrupt(const CommitLog& log, const MessageView& record) {
+  const auto before = FindRecordBefore(log, record.log_offset);
+  const LogOffset after = record.log_offset + record.total_bytes;
+  return IsCorrupt(before ? IntegrityAt(log, *before) : std::nullopt, RecordIntegrity::kSuspect,
+                   after < log.appended() ? IntegrityAt(log, after) : std::nullopt);
 }
 
 // A corrupt sector that begins inside a tags code also covers the next unit.
@@ -135,7 +123,6 @@ struct StoreReader::Scan {
   QueueOffset at;
   LogView view;
   const ConsumeQueue* queue = nullptr;  // Null for archived records.
-  size_t topic_hash = 0;
   // The filter has rejected the last unit without its record. Only a later record shows that the units are
   // those of this queue.
   bool unconfirmed = false;
@@ -248,7 +235,8 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
     if (!read.ok()) {
       slice.failure = read.status();
       failures_.Report(params.queue, from, slice.failure);
-      slice.status = ReadStatus::kMessageWasRemoving;  // The consumer retries at the same offset.
+      slice.status = ReadStatus::kNoMatchedMessage;
+      slice.blocked = Blocked::kUnreadable;
       return slice;
     }
     std::span<const QueueUnit> units = *read;
@@ -278,7 +266,6 @@ std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
               .view{deps_.commit_log, in_memory ? RecentRecords::kReferenced : RecentRecords::kCopied,
                     cold_reads_, QueueKeyHash()(params.queue), deps_.clock.Monotonic()},
               .queue = queue.get(),
-              .topic_hash = filtered ? std::hash<std::string>()(queue->topic()) : 0,
               .shared_thread = params.mode == ReadMode::kMemory};
     Collect(units, scan);
     if (scan.too_expensive) return std::nullopt;
@@ -359,7 +346,7 @@ bool StoreReader::StopAt(Scan& scan, Status failure) const {
   if (scan.too_expensive) return false;
   failures_.Report(scan.queue->key(), scan.at, failure);
   scan.slice.failure = std::move(failure);
-  if (scan.slice.record_count == 0) scan.slice.status = ReadStatus::kMessageWasRemoving;
+  scan.slice.blocked = Blocked::kUnreadable;
   return false;
 }
 
@@ -370,9 +357,8 @@ Status StoreReader::Verify(std::string_view record, const MessageView& view, con
   if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(view.log_offset, "the body CRC is wrong");
   if (integrity != RecordIntegrity::kSuspect || deps_.options.record_crc == RecordCrc::kNone) return {};
   // Another broker took over there, so the previous record shows nothing.
-  if (std::ranges::count(crc_ranges_at_startup_.ranges(), view.log_offset, &CrcRanges::Range::end) > 0)
-    return {};
-  if (!scan.shared_thread && !IsAmongRecordCrcs(*this, deps_.commit_log, view)) return {};
+  if (crc_ranges_at_startup_.EndsAt(view.log_offset)) return {};
+  if (!scan.shared_thread && !IsSuspectCorrupt(deps_.commit_log, view)) return {};
   return {StatusCode::kCorrupt,
           StrCat("the record CRC is wrong at log offset ", view.log_offset.value,
                  "; replace this replica. Without an intact copy, enabledAppendPropCRC=false accepts it")};
@@ -410,7 +396,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
     return StopAt(scan,
                   CorruptionAt(unit.log_offset, "the consume queue entry is corrupt: it expects a record"));
   if (scan.limits.confirmed_only && unit.log_offset >= deps_.commit_log.confirmed()) {
-    if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
+    slice.blocked = Blocked::kUnconfirmed;
     return false;
   }
   if (!scan.Fits(static_cast<size_t>(unit.record_bytes), scan.IsCold(unit))) return false;
@@ -419,9 +405,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
   if (rejected) {
     if (slice.record_count == 0) slice.status = ReadStatus::kNoMatchedMessage;
     if (scan.queue->topic() == names::kScheduleTopic) return true;  // Its tags codes are delivery times.
-    scan.unconfirmed =
-        IsFollowedInOrder(units, scan.log_end) &&
-        known_tags_.RulesOut(scan.topic_hash, static_cast<int32_t>(unit.tags_code), *scan.filter->codes());
+    scan.unconfirmed = IsFollowedInOrder(units, scan.log_end);
     if (scan.unconfirmed) return true;
   }
   auto record = scan.view.Read(units);
@@ -440,7 +424,6 @@ bool StoreReader::CheckAndAdd(Bytes record, const QueueUnit& unit, bool rejected
   const bool batch = IsInnerBatch(view->sys_flag);
   if (rejected && !batch &&
       unit.tags_code == TagsCode(FindProperty(view->properties, property::kTags).value_or(""))) {
-    known_tags_.Add(scan.topic_hash, static_cast<int32_t>(unit.tags_code));
     scan.filtered_body_bytes += record.size();
     scan.full = scan.filtered_body_bytes > orbitmq::limits::kFilterWorkMax;
     return true;

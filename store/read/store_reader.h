@@ -11,7 +11,6 @@
 #include "store/log/crc_ranges.h"
 #include "store/queue/queue_table.h"
 #include "store/read/cold_reads.h"
-#include "store/read/known_tags.h"
 #include "store/read/read_failure_monitor.h"
 
 namespace orbitmq::store {
@@ -87,7 +86,6 @@ class StoreReader final {
   Dependencies deps_;
   CrcRanges crc_ranges_at_startup_;
   mutable ColdReads cold_reads_;
-  mutable KnownTags known_tags_;
   mutable ReadFailureMonitor failures_;
 };
 

@@ -53,7 +53,7 @@ orbitmq_test(NAME ha_test
     failover/group_retention_test.cc failover/isolated_broker_test.cc failover/new_group_test.cc
     failover/controller_mode_test.cc replication/min_in_sync_test.cc failover/readiness_test.cc
     elected_durability/ack_gate_test.cc elected_durability/corrupt_replica_test.cc
-    elected_durability/metadata_log_test.cc
+    elected_durability/metadata_log_test.cc replication/record_assembler_test.cc
     message/dedup_failover_test.cc failover/format_level_test.cc
     failover/new_cluster_level_test.cc
   DEPS store_model sim_nodes broker namesrv sim remoting protocol store common)

@@ -64,7 +64,7 @@ void ReadEverything(StoreHarness& harness) {
     int64_t reads = 0;
     for (QueueOffset at = range->min; at < range->max && reads < 1000; ++reads) {
       const QueueSlice slice = store.Read(key, at, {}, nullptr);
-      const bool waits = slice.next_begin == at && slice.status == ReadStatus::kMessageWasRemoving &&
+      const bool waits = slice.next_begin == at && slice.blocked == Blocked::kUnreadable &&
                          harness.Logged("consumers will retry");
       ORBITMQ_CHECK(slice.next_begin > at || waits, "a read inside the queue stopped without an error");
       ORBITMQ_CHECK(slice.records.size() == static_cast<size_t>(slice.record_count),

@@ -240,11 +240,11 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
         os.pwrite(file.fileno(), body, outer + forged.index(b"first"))
     send(b"third", "false")
 
-    def bodies_after_repair(name, corrupt, code, *flags):
+    def bodies_after_repair(name, corrupt, code):
         store = fixture.workdir / name
         subprocess.run(["cp", "-r", "--sparse=always", data, store], check=True)
         corrupt(store)
-        fixture.run("repair", store, "--yes", *flags, code=code)
+        fixture.run("repair", store, "--yes", code=code)
         lines = fixture.run("dump", store, "--text", "--topic=T").stdout.splitlines()
         return [json.loads(line)["bodyText"] for line in lines]
 
@@ -259,9 +259,7 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
         for path in store.glob("**/checkpoint*"):
             path.unlink()
         (store / "abort").touch()
-        assert "--accept-loss" in fixture.run("repair", store, "--yes", code=1).stderr
-        plan = fixture.run("repair", store, "--dry-run", "--accept-loss", code=1).stdout
-        assert "No queue entry confirms" in plan
+        assert "No queue entry confirms" in fixture.run("repair", store, "--dry-run", code=1).stdout
 
     def lose_power(store):
         crash(store)
@@ -273,7 +271,6 @@ def repair_does_not_extract_a_record_from_a_body(fixture):
     assert bodies_after_repair("head", lose_head, 1) == ["first", "third"]
     assert bodies_after_repair("torn", lose_power, 0) == ["first"]
     assert (fixture.workdir / "torn/orbitmq/boot").read_text() == "", "the replica claims to be complete"
-    assert bodies_after_repair("crash", crash, 1, "--accept-loss") == ["first", "third"]
 
 
 @case

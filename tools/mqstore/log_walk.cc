@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqstore/log_walk.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "store/api/record_integrity.h"
 #include "store/log/log_search.h"
 
 namespace orbitmq::tools {
@@ -49,33 +47,12 @@ Result<std::optional<LogOffset>> LogWalk::FindResumption(bool at_zeros) {
                                 [this](LogOffset head) { return FilterHead(head); });
 }
 
-Result<LogOffset> LogWalk::FilterHead(LogOffset head) {
+LogOffset LogWalk::FilterHead(LogOffset head) {
   if (!safeguards_.end_of_known_records) return head;
   const auto segment = store_.log().Find(head);
   const LogOffset known = safeguards_.end_of_known_records(position_, head);
   corruption_.end_is_unconfirmed = known < head || known > segment->end();
-  if (!corruption_.end_is_unconfirmed) return known;
-  if (safeguards_.unflushed.value == INT64_MAX) return head;
-  // A crash loses the newest queue entries. Real records continue to the flush mark, but forged ones end with
-  // their body, or take in its record CRC.
-  const LogOffset enough = std::min(safeguards_.unflushed, head + store::kLargestRecordBytes);
-  LogScanner chain(store_.log(), head, LogScanner::BodyChecks::kVerify, &store_.crc_ranges());
-  for (LogOffset at = head; at < enough; at = chain.position()) {
-    const auto found = chain.Next();
-    if (found == LogScanner::Found::kFailed) return chain.why();
-    if (chain.position() >= segment->end()) {
-      // Only zeros follow a real filler.
-      const auto data_end = store::EndOfNonZeroBytes(store_.log(), at, segment->end());
-      if (!data_end.ok()) return data_end;
-      if (*data_end - at <= kFillerHeaderBytes) break;
-    } else if (found == LogScanner::Found::kRecord &&
-               store::IntegrityOf(chain.record_bytes(), chain.record()) != store::RecordIntegrity::kSuspect) {
-      continue;
-    }
-    corruption_.has_doubtful_records |= at > head || found == LogScanner::Found::kRecord;
-    return at + 1;
-  }
-  return head;
+  return corruption_.end_is_unconfirmed ? head : known;
 }
 
 // `why` is empty if the scanner found zeros, which mark the end of the log unless records follow.

@@ -41,9 +41,8 @@ class LogWalk final {
     // The end of the corrupt range, which is the start of the next record if there is one.
     LogOffset end;
     std::string why;
-    bool records_follow = false;        // False if the corruption is a torn record at the end of the log.
-    bool has_doubtful_records = false;  // Valid ones, which may be part of a body.
-    bool end_is_unconfirmed = false;    // Only a search has found the next record.
+    bool records_follow = false;      // False if the corruption is a torn record at the end of the log.
+    bool end_is_unconfirmed = false;  // Only a search has found the next record.
   };
   const store::LogScanner& scanner() const { return *scanner_; }
   const MessageView& record() const { return scanner_->record(); }
@@ -54,7 +53,7 @@ class LogWalk final {
  private:
   Step Resync(std::string why);
   Result<std::optional<LogOffset>> FindResumption(bool at_zeros);
-  Result<LogOffset> FilterHead(LogOffset head);
+  LogOffset FilterHead(LogOffset head);
 
   StoreDirectory& store_;
   std::optional<store::LogScanner> scanner_;

@@ -40,8 +40,7 @@ DEFINE_bool(json, false, "print one JSON object per line; for verify, the findin
 DEFINE_bool(dry_run, false, "repair, restore, prune-backups: print the plan without changing anything");
 DEFINE_bool(yes, false, "repair, restore, prune-backups: skip the confirmation prompt");
 DEFINE_bool(rebuild, false, "repair: rebuild queues and index even if no corruption is found");
-DEFINE_bool(accept_loss, false,
-            "repair: also discard doubtful records, and corrupt ones that a replica may have");
+DEFINE_bool(accept_loss, false, "repair: also discard corrupt records that another replica may have");
 DEFINE_int64(id, 0, "restore, verify-backups: the backup's number; 0 = restore the newest, verify all");
 DEFINE_int64(keep, 0, "prune-backups: how many of the newest backups to keep");
 DEFINE_bool(full, false, "backup: also rewrite the data that BACKUPS already holds, in case it is corrupt");

@@ -145,14 +145,6 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
 }
 
 Status StoreRepair::CheckNoAvoidableLoss(StoreDirectory& store) const {
-  for (const LogWalk::Corruption& corruption : verify_result_.log_corruption) {
-    if (!corruption.has_doubtful_records) continue;
-    return {StatusCode::kFailedPrecondition,
-            StrCat("log offsets ", corruption.begin.value, "..", corruption.end.value,
-                   " contain records that may be real, or part of a corrupt message's body. Nothing was "
-                   "changed. Replace this replica if another is intact. Otherwise save them with mqstore "
-                   "dump, and pass --accept-loss to discard them")};
-  }
   using enum store::StoreFile;
   const bool discards =
       verify_result_.wrong_record_crc ||

@@ -28,8 +28,8 @@ class StoreRepair final {
   enum class Rebuild : uint8_t { kIfNeeded, kAlways };
   // Describes what Run would do, one sentence per step. Empty if there is nothing to do.
   Result<std::vector<std::string>> Plan(StoreDirectory& store, Rebuild rebuild);
-  // kFailedPrecondition if the plan gives up doubtful records, or messages that another replica may still
-  // have. A replica copies only the end of a log, so it never gets them back.
+  // kFailedPrecondition if the plan gives up messages that another replica may still have. A replica copies
+  // only the end of a log, so it never gets them back.
   Status CheckNoAvoidableLoss(StoreDirectory& store) const;
   // Performs the repair. Releases the lock held by `store`, because the rebuild opens the store.
   Status Run(StoreDirectory& store);

@@ -2,6 +2,7 @@
 #include "tools/mqstore/verify.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "common/base/strings.h"
@@ -60,25 +61,23 @@ void ReportCorruption(StoreDirectory& store, const LogWalk::Corruption& corrupti
            : "run mqstore repair to back it up and truncate it"});
 }
 
-// Outside the CRC ranges, which a member of a replica group may not have, a mismatch counts as corruption
-// only after a record with a valid CRC. Returns whether this record has one.
-bool CheckUncoveredCrc(StoreDirectory& store, const store::LogScanner& scanner, bool follows_valid,
-                       VerifyResult& result) {
-  if (scanner.record_crc_checked()) return true;
-  const RecordCrcCheck crc = CheckRecordCrc(scanner.record_bytes(), scanner.record());
-  if (crc != RecordCrcCheck::kDiffers) return crc == RecordCrcCheck::kMatches;
+// For a record outside the CRC ranges, which a member of a replica group may not have.
+void ReportSuspectRecord(StoreDirectory& store, const store::LogScanner& scanner,
+                         std::optional<store::RecordIntegrity> previous, VerifyResult& result) {
   const LogOffset at = scanner.record().log_offset;
   const auto segment = store.log().Find(at);
-  result.wrong_record_crc |= follows_valid;
+  const bool corrupt =
+      !store.crc_ranges().EndsAt(at) && store::IsCorrupt(previous, store::RecordIntegrity::kSuspect,
+                                                         store::IntegrityAt(store.log(), scanner.position()));
+  result.wrong_record_crc |= corrupt;
   result.findings.Add(
       "record checksum",
-      {follows_valid ? Severity::kCorruption : Severity::kNote, segment->path(), at - segment->begin(),
+      {corrupt ? Severity::kCorruption : Severity::kNote, segment->path(), at - segment->begin(),
        StrCat("the record CRC (__CRC32#) at log offset ", at.value,
               " does not match: the header, topic or properties are corrupt, unless an Apache "
               "broker stored this copy of the message"),
        "if another replica has no such finding, replace this store with a copy of that one; mqstore repair "
        "cannot correct it"});
-  return false;
 }
 
 bool IsCatalogRecord(const MessageView& record) {
@@ -115,13 +114,15 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
                       }});
   std::string newest_catalog;
   int64_t newest_store_time_ms = 0;
-  bool valid_crc = false;
+  std::optional<store::RecordIntegrity> integrity;
   {
     ProgressBar bar("verify", total);
     for (bool more = true; more;) {
       switch (walk.Next()) {
         case LogWalk::Step::kRecord:
-          valid_crc = CheckUncoveredCrc(store, walk.scanner(), valid_crc, result);
+          if (const auto previous = std::exchange(integrity, walk.scanner().integrity());
+              integrity == store::RecordIntegrity::kSuspect)
+            ReportSuspectRecord(store, walk.scanner(), previous, result);
           queues.CheckRecord(walk.record());
           index.CheckRecord(walk.record());
           if (IsCatalogRecord(walk.record())) newest_catalog = walk.record().body;

@@ -36,13 +36,16 @@ std::string RecordOfLevelTwo(QueueId queue, LogOffset at, int32_t born_port = 10
 }
 
 TEST(FormatLevelCodecTest, Record_CorruptOrSentByAClient_HasTheBaseLevel) {
+  const auto level_of = [](std::string_view bytes) {
+    return store::FormatLevelOf(bytes, DecodeMessage(bytes, BodyCheck::kTrust).value());
+  };
   const std::string record = RecordOfLevelTwo(1, {0});
-  EXPECT_EQ(store::FormatLevelOf(record), 2);
-  EXPECT_EQ(store::FormatLevelOf(RecordOfLevelTwo(1, {0}, 4711)), 1);
+  EXPECT_EQ(level_of(record), 2);
+  EXPECT_EQ(level_of(RecordOfLevelTwo(1, {0}, 4711)), 1);
   for (const size_t at : {record.find("future"), record.size() - kRecordCrcBytes - 2}) {
     std::string corrupt = record;
     corrupt[at] ^= 1;
-    EXPECT_EQ(store::FormatLevelOf(corrupt), 1) << at;
+    EXPECT_EQ(level_of(corrupt), 1) << at;
   }
 }
 

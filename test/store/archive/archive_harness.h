@@ -138,7 +138,7 @@ class ArchiveTest : public StoreTest {
     const MonoTime deadline = scheduler_.now() + minutes(5);
     for (;; RunFor(Millis(10))) {
       QueueSlice slice = store().Read(queue, from, limits, nullptr);
-      if (slice.archive != ArchiveRead::kFetching || scheduler_.now() > deadline) return slice;
+      if (slice.blocked != Blocked::kDownloading || scheduler_.now() > deadline) return slice;
     }
   }
   // The numbers of the messages that a consumer gets, such as "0-9 20-29", or "0-9 stuck".

@@ -90,7 +90,7 @@ TEST_P(CorruptMasterRecordTest, Upload_StopsAndNamesIt) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Parts, CorruptMasterRecordTest,
-                         testing::Combine(testing::Values("body", "topic", "tag", "CRC32"), testing::Bool()));
+                         testing::Combine(testing::Values("body", "topic", "tag"), testing::Bool()));
 
 // The parameters are a unit of the third segment, which has 20 to 29, and what happens to its log offset.
 class CorruptMasterUnitTest : public CorruptMasterTest,
@@ -226,6 +226,21 @@ TEST_F(ArchiveTest, Upload_RecordsOfABrokerWithoutRecordCrcs_DoNotStopIt) {
   Start();
   ArchiveSegments(1, {});
   EXPECT_EQ(Replay(), "0-3");
+}
+
+TEST_F(ArchiveTest, StaleRecordCrc_BetweenAValidOneAndNone_IsReadAndUploaded) {
+  Start();
+  Add(1);
+  options.record_crc = RecordCrc::kNone;
+  Start();
+  Append({.body = "1", .extra_properties = kStaleRecordCrc});
+  Append({.body = "2"});
+  options.record_crc = RecordCrc::kWhole;
+  ASSERT_TRUE(files().Remove(PathOf(options.root, StoreFile::kRecordCrcRanges)).ok());  // As on a replica.
+  Start();
+  EXPECT_EQ(Replay(), "0-2");
+  ArchiveSegments(1, {});
+  EXPECT_EQ(Replay(), "0-2");
 }
 
 TEST_F(CorruptMasterTest, Upload_RecordCrcsOff_AcceptsAWrongOne) {

@@ -20,8 +20,8 @@ class ArchiveReadsTest : public ArchiveTest {
     bucket_.history.clear();
   }
   void SetRoundTrip(Millis time) { bucket_.behavior.latency_min = bucket_.behavior.latency_max = time / 2; }
-  ArchiveRead TryRead(const QueueKey& queue, int64_t at = 0) {
-    return store().Read(queue, {at}, {}, nullptr).archive;
+  Blocked TryRead(const QueueKey& queue, int64_t at = 0) {
+    return store().Read(queue, {at}, {}, nullptr).blocked;
   }
   Result<QueueOffset> Seek(WallTime time, TimeBoundary boundary = TimeBoundary::kLower) {
     return Call<QueueOffset>([&](auto done) {
@@ -112,7 +112,7 @@ TEST_F(ArchiveReadsTest, Download_SlowerThanItsRequests_IsNotRestarted) {
   SetRoundTrip(seconds(10));
   bucket_.history.clear();
   int timeouts = 0;
-  while (TryRead({"T", 0}) == ArchiveRead::kFetching && timeouts < 20) {
+  while (TryRead({"T", 0}) == Blocked::kDownloading && timeouts < 20) {
     const MonoTime start = scheduler_.now();
     timeouts += !Call<Done>([&](auto done) { archive().WhenFetched({"T", 0}, {0}, std::move(done)); }).ok();
     EXPECT_LE(scheduler_.now() - start, seconds(3));
@@ -133,10 +133,10 @@ TEST_F(ArchiveReadsTest, Replay_DistantBucket_NeedsFewRoundTrips) {
 TEST_F(ArchiveReadsTest, Reads_OfSeveralQueues_DownloadInParallelAndAhead) {
   ArchiveLargeMessages(20, 8);
   SetRoundTrip(seconds(1));
-  for (QueueId id = 0; id < 8; ++id) EXPECT_EQ(TryRead({"T", id}), ArchiveRead::kFetching);
+  for (QueueId id = 0; id < 8; ++id) EXPECT_EQ(TryRead({"T", id}), Blocked::kDownloading);
   for (const int64_t at : {0, 19}) {
     RunFor(Millis(2100));
-    for (QueueId id = 0; id < 8; ++id) EXPECT_EQ(TryRead({"T", id}, at), ArchiveRead::kNone) << at;
+    for (QueueId id = 0; id < 8; ++id) EXPECT_EQ(TryRead({"T", id}, at), Blocked::kNo) << at;
   }
 }
 
@@ -176,7 +176,7 @@ TEST_F(ArchiveReadsTest, Reads_OfOneTopicHang_AreLimitedAndSpareOtherTopics) {
     return request.key == key ? BucketFault::kHang : BucketFault::kNone;
   };
   int rejected = 0;
-  for (int at = 0; at < 3000; ++at) rejected += TryRead({"T", 0}, at) == ArchiveRead::kFailed;
+  for (int at = 0; at < 3000; ++at) rejected += TryRead({"T", 0}, at) == Blocked::kArchiveFailed;
   EXPECT_GT(rejected, 900);
   const MonoTime start = scheduler_.now();
   EXPECT_EQ(Replay({"U", 0}), "0-9");
@@ -279,7 +279,7 @@ TEST_F(ArchiveReadsTest, Stop_DownloadsPending_RunsAllCompletions) {
   const auto failed = std::make_shared<int>(0);
   const auto count = [failed](const auto& result) { *failed += !result.ok(); };
   for (int at = 0; at < 30; ++at) {
-    ASSERT_EQ(TryRead({"T", 0}, at), ArchiveRead::kFetching);
+    ASSERT_EQ(TryRead({"T", 0}, at), Blocked::kDownloading);
     archive().WhenFetched({"T", 0}, {at}, count);
     archive().FindRecord({{at}, "user", AnyTopic}, count);
   }
@@ -288,7 +288,7 @@ TEST_F(ArchiveReadsTest, Stop_DownloadsPending_RunsAllCompletions) {
   ASSERT_EQ(*failed, 0);
   archive().Stop();
   EXPECT_EQ(*failed, 61);
-  EXPECT_EQ(TryRead({"T", 0}), ArchiveRead::kFailed);
+  EXPECT_EQ(TryRead({"T", 0}), Blocked::kArchiveFailed);
   EXPECT_TRUE(Close().ok());
 }
 

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <optional>
+
+#include "store/api/record_integrity.h"
 #include "store/log/crc_ranges.h"
 #include "store/log/tail_backup.h"
 #include "test/store/store_fixture.h"
@@ -53,6 +56,23 @@ TEST(CrcRanges, EncodeDecode_EveryFlippedByteIsFound) {
   std::string newer = bytes;
   newer[7] = 2;
   EXPECT_EQ(CrcRanges::Decode(newer).status().code(), StatusCode::kNotSupported);
+}
+
+TEST(IsCorruptTest, SuspectRecord_DependsOnItsNeighbours) {
+  using enum RecordIntegrity;
+  const std::optional<RecordIntegrity> neighbours[] = {kIntact, kBodyIntact, kSuspect, kCorrupt,
+                                                       std::nullopt};
+  // A row for each previous record, and a column for each next one. "x" is corrupt.
+  const std::string_view table[] = {"x..xx", ".....", ".....", "x....", "x...."};
+  for (size_t row = 0; row < std::size(table); ++row) {
+    for (size_t column = 0; column < std::size(table); ++column) {
+      SCOPED_TRACE(StrCat("row ", row, ", column ", column));
+      EXPECT_EQ(IsCorrupt(neighbours[row], kSuspect, neighbours[column]), table[row][column] == 'x');
+      EXPECT_TRUE(IsCorrupt(neighbours[row], kCorrupt, neighbours[column]));
+      EXPECT_FALSE(IsCorrupt(neighbours[row], kBodyIntact, neighbours[column]));
+      EXPECT_FALSE(IsCorrupt(neighbours[row], kIntact, neighbours[column]));
+    }
+  }
 }
 
 class RecordCrcTest : public StoreTest {

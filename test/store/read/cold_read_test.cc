@@ -140,16 +140,6 @@ TEST_F(CopiedReadTest, CorruptRecord_StopsTheReaderAtItsMessage) {
   }
 }
 
-TEST_F(CopiedReadTest, AdjacentWrongRecordCrcs_EachStopTheReader) {
-  constexpr int64_t kFlagPosition = 16;
-  std::vector<int64_t> records;
-  for (int i = 0; i < 5; ++i) records.push_back(Append({}).log_offsets[0].value);
-  WaitForDispatch();
-  for (const int i : {1, 2, 3})
-    disk().FlipBit("/store/commitlog/00000000000000000000", records[i] + kFlagPosition, 0);
-  for (const int i : {1, 2, 3}) EXPECT_EQ(store().Read({"T", 0}, {i}, {}, nullptr).next_begin.value, i);
-}
-
 TEST_F(CopiedReadTest, StaleRecordCrcs_BesideValidOnes_DoNotStopTheReader) {
   const TestMessage copy{.extra_properties = "__CRC32#\0010123456789\2"};
   Append({});

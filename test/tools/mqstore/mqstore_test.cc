@@ -464,16 +464,15 @@ TEST_F(MqstoreTest, QueuesDeleted_AreDetectedAndRebuilt) {
   EXPECT_EQ(FindingsText(after), "");
 }
 
-TEST_F(MqstoreTest, Verify_CorruptHeaderOutsideTheCrcRanges_IsCorruptionAfterAValidCrc) {
+TEST_F(MqstoreTest, Verify_CorruptHeaderOutsideTheCrcRanges_IsCorruptionAmongValidCrcs) {
   CreateStore();
   ASSERT_TRUE(store::CrcRanges::RemoveFile(env_->files(), options_.root).ok());
   EXPECT_EQ(FindingsText(Verify()), "");
   constexpr int64_t kFlagPosition = 16;
-  OverwriteLog(offsets_[3] + kFlagPosition, "flag");
-  OverwriteLog(offsets_[4] + kFlagPosition, "flag");
+  for (const size_t record : {3, 6, 7}) OverwriteLog(offsets_[record] + kFlagPosition, "flag");
   const VerifyResult result = Verify();
   EXPECT_EQ(result.findings.corruption_count(), 1);
-  EXPECT_EQ(result.findings.note_count(), 1);
+  EXPECT_EQ(result.findings.note_count(), 2) << "stale CRCs can be adjacent";
   EXPECT_NE(FindingsText(result).find(StrCat("log offset ", offsets_[3].value, " does not match")),
             std::string::npos);
 }
