@@ -57,6 +57,14 @@ if [ -s /etc/orbitmq/ca.pem ] &&
   fail "this host trusts another CA; use the current directory of its cluster, or delete" \
     "/etc/orbitmq/ca.pem if the host has missed a rotation"
 fi
+# The files would replace those of a server that was set up by hand, which would keep running.
+if [ ! -e /etc/orbitmq/cluster.key ]; then
+  for unit in /etc/systemd/system/*.wants/orbitmq-*.service; do
+    [ ! -L "$unit" ] ||
+      fail "this host already runs ${unit##*/}; run systemctl disable --now ${unit##*/}, save your files in" \
+        "/etc/orbitmq, and move /var/lib/orbitmq away unless the cluster should keep that data"
+  done
+fi
 # With an invalid file on every host, no server could restart.
 for file in *.conf; do
   program=mqbroker

@@ -28,10 +28,12 @@ umask 022
 home=/opt/@NAME@
 if [ "$PWD" != "$(readlink -f "$home")" ]; then
   rm -rf "$home.new"
-  mkdir -p "$home.new"
+  mkdir -p "$home.new" "$home"
   cp -RP bin include lib share install.sh "$home.new"
-  rm -rf "$home"
-  mv "$home.new" "$home"
+  # Anything else there is the operator's, such as the data of a standalone broker.
+  (cd "$home" && rm -rf bin include lib share install.sh)
+  mv "$home.new"/* "$home"
+  rmdir "$home.new"
 fi
 cd -P "$home"
 chown root:root .
@@ -49,6 +51,10 @@ done
 install -D -m 644 -t /usr/local/lib/systemd/system lib/systemd/system/*.service
 ln -sf -t /usr/local/bin "$home"/bin/*
 echo "Installed $home, and linked its programs into /usr/local/bin."
+for unit in lib/systemd/system/*.service; do
+  own=/etc/systemd/system/${unit##*/}
+  [ ! -f "$own" ] || echo "warning: $own overrides the new unit; delete it unless you have edited it" >&2
+done
 
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload

@@ -80,9 +80,11 @@ RECIPES = {
         ./configure --prefix=/usr --host="$TRIPLET" --with-version=VERSION --with-lg-page=$page_bits \\
           --with-lg-hugepage=21
         make install_lib_shared install_lib_pc install_include""",
-    # Object storage needs only HTTP/1.1 and TLS. remoting/s3 finds the CA bundle.
+    # Object storage needs only HTTP/1.1 and TLS. remoting/s3 finds the CA bundle. In a cross build, curl
+    # cannot test poll, and would use select, which fails for descriptors above 1023.
     "curl": """with_cmake -DHTTP_ONLY=ON -DBUILD_CURL_EXE=OFF -DCURL_USE_LIBPSL=OFF -DCURL_USE_LIBSSH2=OFF \\
-        -DUSE_LIBIDN2=OFF -DCURL_ZLIB=OFF -DCURL_CA_BUNDLE=none -DCURL_CA_PATH=/etc/ssl/certs""",
+        -DUSE_LIBIDN2=OFF -DCURL_ZLIB=OFF -DCURL_CA_BUNDLE=none -DCURL_CA_PATH=/etc/ssl/certs \\
+        -DHAVE_POLL_FINE=1""",
 }
 HEADER_ONLY = ("rapidjson", "protozero")
 

@@ -136,6 +136,15 @@ def files_of_another_cluster_are_rejected(cluster):
 
 
 @case
+def host_with_a_server_of_its_own_is_rejected(cluster):
+    spare = cluster.hosts[3]
+    cluster.mqadmin("initCluster", "--dir", "third", "--no-context", "--host", ",".join(cluster.hosts[1:4]))
+    cluster.on(spare, "systemctl enable orbitmq-namesrv")
+    assert "already runs orbitmq-namesrv" in cluster.run("sh", "third/deploy.sh", f"root@{spare}", code=1)
+    cluster.on(spare, "systemctl disable orbitmq-namesrv")
+
+
+@case
 def host_and_replica_group_are_added(cluster):
     def new_group_has_messages():
         cluster.journals.catch_up()

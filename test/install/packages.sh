@@ -160,6 +160,7 @@ units_are_valid() {
   done
   # A recovery that systemd interrupts would start over.
   grep -qx TimeoutStartSec=infinity "$scratch/units/orbitmq-broker@.service" || return 1
+  grep -q '^SystemCallFilter=.* mincore' "$scratch/units/orbitmq-broker@.service" || return 1
   cp "$scratch/units/orbitmq-broker@.service" "$scratch/units/orbitmq-broker@broker-a.service"
   systemd-analyze verify --man=no --recursive-errors=no "$scratch/units/orbitmq-namesrv.service" \
     "$scratch/units/orbitmq-controller.service" "$scratch/units/orbitmq-broker@broker-a.service"

@@ -196,7 +196,11 @@ def tarball_installs_the_services(fixture):
         tar -xzf "$0" --no-same-permissions
         sh orbitmq-*/install.sh
         echo brokerName=mine >>/etc/orbitmq/broker-a.conf
-        sh orbitmq-*/install.sh
+        (cd /opt/orbitmq-* && mkdir data)
+        cp /usr/local/lib/systemd/system/orbitmq-namesrv.service /etc/systemd/system
+        sh orbitmq-*/install.sh 2>warnings
+        grep -q 'orbitmq-namesrv.service overrides' warnings
+        test -d /opt/orbitmq-*/data
         rm -r orbitmq-*
         sh /opt/orbitmq-*/install.sh
         systemd-analyze verify orbitmq-broker@a.service orbitmq-namesrv.service orbitmq-controller.service

@@ -60,6 +60,13 @@ def no_file_names_the_build_directory(unpacked):
 
 
 @case
+def libcurl_handles_high_descriptors(unpacked):
+    library, = unpacked.prefix.glob("lib/orbitmq/libcurl*")
+    imported = re.findall(r" U (\w+)", run("nm", "--dynamic", library))
+    assert "poll" in imported and "select" not in imported, imported
+
+
+@case
 def secured_replica_groups_serve_a_client(unpacked):
     run(sys.executable, ROOT / "test/e2e/generated_cluster.py", unpacked.old / "bin",
         "cluster_is_healthy_and_rotates_its_secrets")
