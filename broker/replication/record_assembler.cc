@@ -16,12 +16,18 @@ constexpr int64_t kChunkBytes = int64_t{1} << 20;
 // MiB.
 constexpr int32_t kRecordBytesMax = 256 << 20;
 
-// Whether `bytes` begins with a part of a record.
-bool IsIncomplete(std::string_view bytes) {
-  if (bytes.size() < kRecordPeekBytes) return !bytes.empty();
-  const auto peek = PeekRecord(bytes);
-  return peek.ok() && peek->IsMessage() && peek->total_bytes <= kRecordBytesMax &&
-         peek->total_bytes > std::ssize(bytes);
+// The bytes from the next message on, which are empty if the master has sent none. nullopt if it is
+// incomplete.
+std::optional<std::string_view> NextMessageIn(std::string_view bytes) {
+  if (bytes.empty()) return bytes;
+  while (bytes.size() >= kRecordPeekBytes) {
+    const auto peek = PeekRecord(bytes);
+    if (!peek.ok() || peek->total_bytes <= 0 || peek->total_bytes > kRecordBytesMax) return bytes;
+    if (peek->total_bytes > std::ssize(bytes)) break;
+    if (!peek->IsFiller()) return bytes;
+    bytes.remove_prefix(static_cast<size_t>(peek->total_bytes));
+  }
+  return std::nullopt;
 }
 
 std::optional<store::RecordIntegrity> IntegrityOfFirst(std::string_view bytes) {
@@ -63,10 +69,14 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
       }
       auto integrity = view.ok() ? store::IntegrityOf(record, *view) : kCorrupt;
       if (integrity == kSuspect && crc == RecordCrc::kNone) integrity = kBodyIntact;
-      const std::string_view rest = integrity == kSuspect ? bytes.substr(at + record_bytes) : "";
-      if (IsIncomplete(rest)) break;  // The next record may show that the CRC is only stale.
+      std::optional<store::RecordIntegrity> next;
+      if (integrity == kSuspect) {
+        const auto rest = NextMessageIn(bytes.substr(at + record_bytes));
+        if (!rest) break;  // The next record may show that the CRC is only stale.
+        next = IntegrityOfFirst(*rest);
+      }
       // Dispatch would trust a corrupt header, and leave a hole in the message's real queue.
-      if (store::IsCorrupt(previous, integrity, rest.empty() ? std::nullopt : IntegrityOfFirst(rest))) {
+      if (store::IsCorrupt(previous, integrity, next)) {
         return Status(StatusCode::kCorrupt,
                       StrCat("the master sent a corrupt record at log offset ", offset.value,
                              "; switch to another master, and run mqstore verify on the old one"));

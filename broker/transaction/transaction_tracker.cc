@@ -209,15 +209,9 @@ void TransactionTracker::Append(PutMessage message, OpenTransaction& half,
                                 std::optional<net::ServerRequest> request) {
   open_.Schedule(half, kNever);
   open_.SetAppending(half);
-  const bool replicates = request && NeedsReplicatedReply(*request);
-  auto done = [appended = CopyCompletion(half), replicates,
+  auto done = [appended = CopyCompletion(half),
                request = std::move(request)](const store::AppendResult& receipt) mutable {
-    if (const auto* stored = receipt.unconfirmed(); replicates && stored != nullptr) {
-      appended(stored->position);  // The copy is in the log, so a retry would duplicate it.
-      return request->Reply(NotReplicatedResponse(receipt.status()));
-    }
     appended(receipt);  // Before the reply, so that the producer no longer sees the transaction listed.
-    if (replicates) request->SetReplyGate(nullptr);
     if (receipt.ok()) return MaybeReply(request, ResponseCode::kSuccess, {});
     if (IsInvalidCopy(receipt.status())) {
       return MaybeReply(request, ResponseCode::kMessageIllegal,
@@ -231,7 +225,7 @@ void TransactionTracker::Append(PutMessage message, OpenTransaction& half,
   if (!append.ok()) return done(append.status());
   if (half.segment_expiring) append->disk_budget = store::DiskBudget::kIncludeReserve;
   // The op message follows the copy in the log, so a crash loses the op message first.
-  if (!replicates) append->durability = store::Durability::kAppended;
+  append->durability = store::Durability::kAppended;
   append->done = std::move(done);
   pending_copy_bytes_ += append->draft.bytes.size();
   pending_copies_.push_back(*std::move(append));
@@ -335,15 +329,18 @@ void TransactionTracker::WriteOpMessage() {
   auto append = MakeAppend(
       OpMessage(body, open_.scan_start(), deps_.identity.store_host, deps_.env.clock().Wall()), record_crc_);
   ORBITMQ_CHECK(append.ok(), "an op message must fit in one record");
+  // Waiting for the replicas here saves the waiting requests a barrier, and its sync.
   if (deferred_replies_.empty()) append->durability = store::Durability::kAppended;
   for (DeferredReply& reply : deferred_replies_) reply.precedes_op_message = true;
-  append->done = term_lifetime_.GuardOn(deps_.executor, [this](Result<store::AppendReceipt> receipt) {
-    OnOpMessageWritten(std::move(receipt));
-  });
+  append->done = term_lifetime_.GuardOn(
+      deps_.executor, [this](const store::AppendResult& result) { OnOpMessageWritten(result); });
   copies_->Append(*std::move(append));
 }
 
-void TransactionTracker::OnOpMessageWritten(Result<store::AppendReceipt> receipt) {
+void TransactionTracker::OnOpMessageWritten(const store::AppendResult& result) {
+  // An unconfirmed message is in the log. Writing it again would count its checks twice.
+  Result<store::AppendReceipt> receipt = result;
+  if (const auto* unconfirmed = result.unconfirmed()) receipt = unconfirmed->position;
   if (!receipt.ok()) {
     open_.OnOpFailed();
     ReleaseReplies(receipt.status());
@@ -351,7 +348,7 @@ void TransactionTracker::OnOpMessageWritten(Result<store::AppendReceipt> receipt
     return;
   }
   open_.OnOpStored(receipt->queue_offset.value);
-  ReleaseReplies({});
+  ReleaseReplies(result.status());
   scan_start_to_publish_ = PendingScanStart{open_.scan_start(), receipt->log_offsets.back() + 1};
   wake_();
 }
@@ -404,16 +401,10 @@ SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, 
   return use(open_);
 }
 
-// Such a reply waits until its own record is replicated, which makes the AckGate barrier and its sync
-// unnecessary.
-bool TransactionTracker::NeedsReplicatedReply(const net::ServerRequest& request) const {
-  return controller_mode_ && !request.command().oneway();
-}
-
 // The AckGate barrier covers only records that were submitted to the log before the reply.
 void TransactionTracker::ReplyAfterOpMessage(int64_t offset, net::ServerRequest request,
                                              std::string_view remark) {
-  if (!NeedsReplicatedReply(request) || !open_.AwaitsOpMessage(offset))
+  if (!controller_mode_ || request.command().oneway() || !open_.AwaitsOpMessage(offset))
     return net::ReplyOk(request, std::string(remark));
   deferred_replies_.push_back({offset, std::move(request), remark});
 }

@@ -111,8 +111,7 @@ class TransactionTracker final {
   void OnAppended(int64_t offset, const Status& status);
   void Remove(OpenTransaction& half, TransactionMetrics::End how);
   void WriteOpMessage();
-  void OnOpMessageWritten(Result<store::AppendReceipt> receipt);
-  bool NeedsReplicatedReply(const net::ServerRequest& request) const;
+  void OnOpMessageWritten(const store::AppendResult& result);
   void ReleaseReplies(const Status& op_status);
   // The transactions stored after this time hold their segments.
   WallTime SegmentHoldCutoff() const;

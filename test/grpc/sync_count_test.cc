@@ -98,10 +98,15 @@ TEST_F(SyncCountTest, GrpcPushConsumer_WaitsForOnePerCall) {
   EXPECT_EQ(CountSyncs(receive, [&] { EXPECT_EQ(app.Ack(*message), pb::Code::kOk); }), 1);
 }
 
-TEST_F(SyncCountTest, Transaction_WaitsForOnePerRequest) {
+TEST_F(SyncCountTest, HalfMessageAndRollback_WaitForOneEach) {
   EXPECT_EQ(CountSyncs([] {}, [&] { Half(NewId()); }), 1);
-  EXPECT_EQ(CountSyncs([&] { return EndRequest(NewId(), TransactionType::kCommit); }), 1);
   EXPECT_EQ(CountSyncs([&] { return EndRequest(NewId(), TransactionType::kRollback); }), 1);
+}
+
+// The op message, which keeps the next master from reopening the transaction, may be written only once the
+// copy is stored.
+TEST_F(SyncCountTest, Commit_WaitsForItsCopyAndThenItsOpMessage) {
+  EXPECT_EQ(CountSyncs([&] { return EndRequest(NewId(), TransactionType::kCommit); }), 2);
 }
 
 TEST_F(SyncCountTest, Retry_WaitsForOne) { EXPECT_EQ(CountSyncs(Code::kConsumerSendMsgBack), 1); }

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/replication/record_assembler.h"
+#include "common/base/bytes.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -50,6 +51,20 @@ TEST(RecordAssemblerTest, WrongRecordCrc_WaitsForTheRestOfTheNextRecord) {
     RecordAssembler assembler;
     ASSERT_EQ(BytesTaken(assembler, log.substr(0, received)), 0);
     ASSERT_EQ(BytesTaken(assembler, log.substr(received)), std::ssize(log));
+  }
+}
+
+TEST(RecordAssemblerTest, WrongRecordCrc_LastInItsSegment_DependsOnTheNextSegment) {
+  constexpr int32_t kFillerBytes = 100;
+  std::string filler(kFillerBytes, '\0');
+  StoreBigEndian<int32_t>(filler.data(), kFillerBytes);
+  StoreBigEndian<uint32_t>(filler.data() + 4, static_cast<uint32_t>(RecordMagic::kBlank));
+  const std::string segment = LogWithCrcs("s") + filler;
+  for (const std::string_view next : {"n", "v"}) {
+    RecordAssembler assembler{.begin = {0}, .pending = segment};
+    EXPECT_FALSE(assembler.TakeCompleteRecords(std::ssize(segment), RecordCrc::kWhole).value().has_value());
+    assembler.pending += LogWithCrcs(next);
+    EXPECT_EQ(assembler.TakeCompleteRecords(std::ssize(segment), RecordCrc::kWhole).ok(), next == "n");
   }
 }
 
