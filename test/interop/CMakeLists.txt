@@ -24,5 +24,5 @@ foreach(stage IN ITEMS interop mixed-groups)
   add_test(NAME ${stage}
     COMMAND "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
       --build "${PROJECT_BINARY_DIR}" --peers "${_peers}" --stage ${stage})
-  set_tests_properties(${stage} PROPERTIES LABELS ${stage} TIMEOUT 1800 RUN_SERIAL TRUE)
+  set_tests_properties(${stage} PROPERTIES LABELS ${stage} TIMEOUT 2400 RUN_SERIAL TRUE)
 endforeach()

@@ -89,8 +89,8 @@ SUITES = {
     'controller': controller,
 }
 
-# These suites are too slow for every commit: they run Apache's proxy, restart Apache's servers many times, or
-# wait for minutes.
-MIXED_GROUPS = ('grpc-proxy', 'grpc-apache', 'proxy', 'nginx-long', 'cluster', 'switch', 'migration',
-                'lite-full', 'lite-proxy', 'lite-store')
+# These suites are too slow for every commit: they run Apache's proxy or a load balancer, restart Apache's
+# servers many times, or wait for minutes.
+MIXED_GROUPS = ('grpc-proxy', 'grpc-apache', 'proxy', 'haproxy', 'nginx', 'nginx-long', 'crossed',
+                'replication', 'cluster', 'switch', 'migration', 'lite-full', 'lite-proxy', 'lite-store')
 STAGES = {'interop': [name for name in SUITES if name not in MIXED_GROUPS], 'mixed-groups': MIXED_GROUPS}

@@ -8,7 +8,7 @@ orbitmq_script_test(NAME stable_mqadmin_json LABEL e2e-long OWN_NETWORK
   TARGETS mqadmin mqnamesrv mqbroker e2e_client)
 
 # The first line of these scripts selects Debian's Python, which has the YAML and Clang modules.
-orbitmq_script_test(NAME stable_console_api LABEL console PARALLEL
+orbitmq_script_test(NAME stable_console_api LABEL e2e-long PARALLEL
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console_api_test.py")
 if(TARGET orbitmq)
   orbitmq_script_test(NAME stable_sdk LABEL install PARALLEL TARGETS sdk orbitmq_testing rocketmq
