@@ -30,8 +30,9 @@ def make_certificates(directory, days=90, signed=SIGNED):
             raise OSError('openssl %s failed: %s' % (arguments[0], result.stdout))
 
     request = ['req', '-newkey', 'rsa:2048', '-nodes']
+    # Python 3.13 rejects a CA without a key usage.
     openssl(*request, '-x509', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '90',
-            '-subj', '/CN=OrbitMQ CA')
+            '-subj', '/CN=OrbitMQ CA', '-addext', 'keyUsage=critical,keyCertSign,cRLSign')
     for name, names in signed.items():
         with open(os.path.join(directory, name + '.ext'), 'w') as file:
             file.write('subjectAltName=%s\n' % names)
