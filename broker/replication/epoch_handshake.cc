@@ -231,6 +231,8 @@ void EpochHandshake::OnTruncating() {
 
 size_t EpochHandshake::OnInput(std::string_view input) {
   last_heard_.store(session_.last_read(), std::memory_order_relaxed);
+  std::string& pending = session_.records().pending;
+  if (pending.capacity() < input.size()) pending.reserve(pending.size() + input.size());
   size_t consumed = 0;
   while (session_.connected() && consumed < input.size()) {
     const size_t more = ConsumeFrame(input.substr(consumed));

@@ -88,8 +88,10 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
     at += record_bytes;
   }
   if (at == 0) return std::optional<store::ReplicaChunk>();
-  if (at == pending.size()) {
-    chunk.bytes.swap(pending);
+  if (at >= pending.size() / 2) {
+    // Input usually ends inside a record, so copy that remainder instead of the records before it.
+    chunk.bytes = std::exchange(pending, pending.substr(at));
+    chunk.bytes.resize(at);
   } else {
     chunk.bytes.assign(pending, 0, at);
     pending.erase(0, at);

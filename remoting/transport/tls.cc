@@ -8,7 +8,6 @@
 #include <utility>
 
 #include <openssl/bio.h>
-#include <openssl/buffer.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
@@ -29,9 +28,49 @@ constexpr size_t kHandshakeInputBytesMax = size_t{64} << 10;
 // read the length.
 constexpr size_t kHandshakeBytes = size_t{76} << 10;
 constexpr size_t kDeclaredHelloBytesMax = size_t{176} << 10;
+// What TLS 1.3 adds to each record, with room for the explicit nonce of TLS 1.2.
+constexpr size_t kRecordOverheadBytes = 32;
 
-// Translates between ciphertext (the underlying connection) and plaintext (the consumer). The OpenSSL session
-// reads and writes memory BIOs.
+// The ciphertext that an OpenSSL session reads and writes. OpenSSL's memory BIOs would clear and copy each
+// byte once more in each direction.
+struct Ciphertext {
+  std::string_view unread;  // Part of the input that is being processed.
+  std::string unsent;
+
+  static int Read(BIO* bio, char* to, size_t bytes_max, size_t* bytes) {
+    std::string_view& unread = static_cast<Ciphertext*>(BIO_get_data(bio))->unread;
+    *bytes = unread.copy(to, bytes_max);
+    unread.remove_prefix(*bytes);
+    BIO_clear_retry_flags(bio);
+    if (*bytes == 0) BIO_set_retry_read(bio);
+    return *bytes > 0 ? 1 : 0;
+  }
+  static int Write(BIO* bio, const char* from, size_t bytes, size_t* written) {
+    static_cast<Ciphertext*>(BIO_get_data(bio))->unsent.append(from, bytes);
+    *written = bytes;
+    return 1;
+  }
+  static long Control(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
+
+  // The BIO refers to this object.
+  BIO* NewBio() {
+    static const BIO_METHOD* const method = [] {
+      BIO_METHOD* created = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "ciphertext");
+      ORBITMQ_CHECK(created != nullptr, "OpenSSL: out of memory");
+      BIO_meth_set_read_ex(created, Read);
+      BIO_meth_set_write_ex(created, Write);
+      BIO_meth_set_ctrl(created, Control);
+      return created;
+    }();
+    BIO* bio = BIO_new(method);
+    ORBITMQ_CHECK(bio != nullptr, "OpenSSL: out of memory");
+    BIO_set_data(bio, this);
+    BIO_set_init(bio, 1);
+    return bio;
+  }
+};
+
+// Translates between ciphertext (the underlying connection) and plaintext (the consumer).
 class TlsConnection final : public Connection, public ConnectionEvents {
  public:
   TlsConnection(std::shared_ptr<TlsContext> context, std::unique_ptr<Connection> raw)
@@ -40,10 +79,8 @@ class TlsConnection final : public Connection, public ConnectionEvents {
         raw_(std::move(raw)),
         ssl_(NewOpenSslSession(*context_)) {
     ORBITMQ_CHECK(ssl_ != nullptr, "cannot create an OpenSSL session");
-    from_peer_ = BIO_new(BIO_s_mem());
-    to_peer_ = BIO_new(BIO_s_mem());
-    ORBITMQ_CHECK(from_peer_ != nullptr && to_peer_ != nullptr, "OpenSSL: out of memory");
-    SSL_set_bio(ssl_.get(), from_peer_, to_peer_);
+    BIO* bio = ciphertext_.NewBio();
+    SSL_set_bio(ssl_.get(), bio, bio);
   }
 
   void Accept(Alpn alpn) {
@@ -75,6 +112,10 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   }
   void Write(BytesChain pieces) override {
     if (established_) CheckTrust();
+    size_t cipher_bytes = 0;
+    for (const Bytes& piece : pieces)
+      cipher_bytes += piece.size() + (piece.size() / kReadStepBytes + 1) * kRecordOverheadBytes;
+    if (established_ && !failed_) ciphertext_.unsent.reserve(cipher_bytes);
     for (Bytes& piece : pieces) {
       if (piece.empty()) continue;
       if (!established_) {
@@ -148,7 +189,7 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   void ContinueHandshake();
   // Fails the connection if the peer's CA has been removed since the session was created.
   void CheckTrust();
-  bool Decrypt();
+  bool Decrypt(std::string_view input);
   void Deliver();
   void Encrypt(std::string_view plaintext);
   void SendCipherText();
@@ -158,9 +199,8 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   const std::shared_ptr<TlsContext> context_;
   uint64_t trust_removals_;  // At the last check. Must be read before ssl_ is created.
   std::unique_ptr<Connection> raw_;
+  Ciphertext ciphertext_;  // Outlives ssl_.
   SslPtr ssl_;
-  BIO* from_peer_ = nullptr;  // ssl_ owns both BIOs.
-  BIO* to_peer_ = nullptr;
   ConnectionEvents* events_ = nullptr;
   bool established_ = false;
   bool paused_ = false;
@@ -206,15 +246,7 @@ size_t TlsConnection::PendingBytes() const {
 
 Connection::Footprint TlsConnection::ShrinkBuffers() {
   if (decrypted_.empty()) decrypted_.shrink_to_fit();
-  size_t bytes = decrypted_.empty() ? 0 : decrypted_.capacity();
-  // A memory BIO keeps the largest size that it has had.
-  for (BIO* bio : {from_peer_, to_peer_}) {
-    BUF_MEM* buffer = nullptr;
-    BIO_get_mem_ptr(bio, &buffer);
-    BUF_MEM* empty = buffer->length == 0 && buffer->max > 0 ? BUF_MEM_new() : nullptr;
-    if (empty == nullptr) bytes += buffer->max;
-    if (empty != nullptr) BIO_set_mem_buf(bio, empty, BIO_CLOSE);
-  }
+  const size_t bytes = decrypted_.empty() ? 0 : decrypted_.capacity();
   if (established_) {
     const bool within_record =
         SSL_has_pending(ssl_.get()) != 0 || std::string_view(SSL_rstate_string(ssl_.get())) == "RB";
@@ -231,9 +263,7 @@ size_t TlsConnection::OnInput(std::string_view input) {
   if (!Handshake(rest)) return input.size();
   CheckTrust();
   if (failed_) return input.size();
-  // Memory BIOs accept any amount.
-  BIO_write(from_peer_, rest.data(), static_cast<int>(rest.size()));
-  const bool open = Decrypt();
+  const bool open = Decrypt(rest);
   const Lifetime::Watch lifetime = lifetime_.watch();
   if (!decrypted_.empty() && !paused_) Deliver();
   if (lifetime.expired()) return input.size();
@@ -254,11 +284,12 @@ bool TlsConnection::Handshake(std::string_view& input) {
       FailLater("the handshake is too large");
       break;
     }
-    const size_t bytes = std::min(input.size(), kReadStepBytes);
-    BIO_write(from_peer_, input.data(), static_cast<int>(bytes));
+    const std::string_view step = input.substr(0, kReadStepBytes);
+    ciphertext_.unread = step;
+    ContinueHandshake();
+    const size_t bytes = step.size() - std::exchange(ciphertext_.unread, {}).size();
     input.remove_prefix(bytes);
     handshake_input_bytes_ += bytes;
-    ContinueHandshake();
   }
   return established_;
 }
@@ -288,17 +319,22 @@ void TlsConnection::CheckTrust() {
 }
 
 // Returns false once the session has ended, including after a clean shutdown.
-bool TlsConnection::Decrypt() {
-  for (;;) {
-    const size_t before = decrypted_.size();
-    decrypted_.resize(before + kReadStepBytes);
+bool TlsConnection::Decrypt(std::string_view input) {
+  ciphertext_.unread = input;
+  size_t size = decrypted_.size();
+  // Plaintext is shorter than its ciphertext, but the first record may have begun in earlier input.
+  decrypted_.resize(size + input.size() + kReadStepBytes);
+  int got = 0;
+  do {
+    size += static_cast<size_t>(got);
     ERR_clear_error();
-    const int got = SSL_read(ssl_.get(), decrypted_.data() + before, static_cast<int>(kReadStepBytes));
-    decrypted_.resize(before + static_cast<size_t>(std::max(got, 0)));
-    if (got > 0) continue;
-    const int error = SSL_get_error(ssl_.get(), got);
-    return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE;
-  }
+    const size_t room = std::min(decrypted_.size() - size, kReadStepBytes);
+    got = SSL_read(ssl_.get(), decrypted_.data() + size, static_cast<int>(room));
+  } while (got > 0);
+  decrypted_.resize(size);
+  ciphertext_.unread = {};
+  const int error = SSL_get_error(ssl_.get(), got);
+  return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE;
 }
 
 void TlsConnection::Deliver() {
@@ -319,22 +355,18 @@ void TlsConnection::Encrypt(std::string_view plaintext) {
     plaintext_bytes_ += plaintext.size();  // They stay pending, so the caller knows that it may retry.
     return;
   }
-  const uint64_t begin = cipher_bytes_ + BIO_ctrl_pending(to_peer_);
+  const uint64_t begin = cipher_bytes_ + ciphertext_.unsent.size();
   ERR_clear_error();
-  // A memory BIO never runs out of space. If the peer has shut down the session, the bytes are dropped, as on
-  // a closed socket.
+  // If the peer has shut down the session, the bytes are dropped, as on a closed socket.
   if (SSL_write(ssl_.get(), plaintext.data(), static_cast<int>(plaintext.size())) <= 0) return;
   plaintext_bytes_ += plaintext.size();
   encrypted_chunks_.push_back({begin, plaintext_bytes_});
 }
 
 void TlsConnection::SendCipherText() {
-  const size_t size = BIO_ctrl_pending(to_peer_);
-  if (size == 0 || failed_) return;
-  std::string cipher(size, '\0');
-  BIO_read(to_peer_, cipher.data(), static_cast<int>(size));
-  cipher_bytes_ += size;
-  raw_->Write({Bytes(std::move(cipher))});
+  if (ciphertext_.unsent.empty() || failed_) return;
+  cipher_bytes_ += ciphertext_.unsent.size();
+  raw_->Write({Bytes(std::exchange(ciphertext_.unsent, {}))});
   (void)PendingBytes();  // Prunes the entries whose ciphertext has been sent.
 }
 

@@ -54,7 +54,7 @@ inline constexpr unsigned char kTlsHandshakeByte = 0x16;
 // The application protocol that a server selects if the client offers it. gRPC clients require "h2".
 enum class Alpn : uint8_t { kNone, kHttp2 };
 
-// Adds TLS to any Connection. Uses OpenSSL's memory BIOs so that TLS also runs in the simulator. The returned
+// Adds TLS to any Connection. OpenSSL never sees a socket, so TLS also runs in the simulator. The returned
 // connection delivers plaintext. A failed handshake calls OnClosed with OpenSSL's reason.
 std::unique_ptr<Connection> WrapServerTls(std::shared_ptr<TlsContext> context,
                                           std::unique_ptr<Connection> raw, Alpn alpn = Alpn::kNone);
