@@ -25,7 +25,7 @@ constexpr Millis kArchiveWait{1500};
 
 void ReplyEmptyPoll(net::ServerRequest& request, const PopPoll& poll, PopSearchResult found) {
   if (found.archive != store::Blocked::kNo) {
-    found.limit_reason = store::ArchiveReadText(found.archive);
+    found.limit_reason = store::BlockedText(found.archive);
     if (poll.kind == PopPoll::Kind::kPeek)
       return ReplyError(request, ResponseCode::kSystemBusy, std::move(found.limit_reason));
   }

@@ -85,13 +85,6 @@ std::string_view StatusName(ReadStatus status) {
   return "UNKNOWN";
 }
 
-std::string_view TextOf(store::Blocked why) {
-  if (store::AwaitsArchive(why)) return store::ArchiveReadText(why);
-  return why == store::Blocked::kUnconfirmed
-             ? "the next message is not confirmed: too few replicas are in sync"
-             : "the next message cannot be read now; see the broker's log";
-}
-
 // Maps a read status to Apache's response code. PULL_NOT_FOUND: there is no message yet. PULL_OFFSET_MOVED:
 // the consumer must resume at nextBeginOffset, which is 0 for an empty queue.
 int32_t CodeOf(ReadStatus status, int64_t requested) {
@@ -313,7 +306,7 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
         slice.blocked == store::Blocked::kUnreadable && deps_.options.Get()->broker_id != kMasterId;
     if (slice.next_begin.value == job.read.offset && !redirects)
       return Reject(job.request,
-                    {ResponseCode::kServiceNotAvailable, std::string(TextOf(slice.blocked)), {}});
+                    {ResponseCode::kServiceNotAvailable, std::string(store::BlockedText(slice.blocked)), {}});
     slice.status = ReadStatus::kMessageWasRemoving;  // Apache's status for "retry at the next offset".
   }
   // Pulls of thousands of queues may all have been admitted before the first of them found messages.

@@ -150,18 +150,28 @@ class Archive {
   virtual void Verify(std::string cursor, VerifyDepth depth, Completion<ArchiveVerification> done) = 0;
 };
 
-// The text for a client whose read returned `state`, for which AwaitsArchive holds.
-inline std::string_view ArchiveReadText(Blocked state) {
-  return state == Blocked::kDownloading
-             ? "the messages are still being downloaded from tiered storage; retry"
-             : "tiered storage cannot be read now; retry, and see mqadmin doctor if this persists";
+// The text for a client whose read was blocked.
+inline std::string_view BlockedText(Blocked why) {
+  switch (why) {
+    case Blocked::kNo:
+      break;
+    case Blocked::kUnconfirmed:
+      return "the next message is not confirmed: too few replicas are in sync";
+    case Blocked::kDownloading:
+      return "the messages are still being downloaded from tiered storage; retry";
+    case Blocked::kArchiveFailed:
+      return "tiered storage cannot be read now; retry, and see mqadmin doctor if this persists";
+    case Blocked::kUnreadable:
+      return "the next message cannot be read now; see the broker's log";
+  }
+  return {};
 }
 
 // OK unless the slice lacks archived messages: kBusy during their download, otherwise kUnavailable.
 inline Status CheckArchiveRead(const QueueSlice& slice) {
   if (!AwaitsArchive(slice.blocked)) return {};
   if (slice.blocked == Blocked::kDownloading) return {StatusCode::kBusy, "a download from tiered storage"};
-  return {StatusCode::kUnavailable, ArchiveReadText(slice.blocked)};
+  return {StatusCode::kUnavailable, BlockedText(slice.blocked)};
 }
 
 }  // namespace orbitmq::store

@@ -28,10 +28,11 @@ RecordCrcCheck CheckWellFormedCrc(std::string_view record, const MessageView& vi
 
 }  // namespace
 
-RecordIntegrity IntegrityOf(std::string_view record, const MessageView& view) {
+RecordIntegrity IntegrityOf(std::string_view record, const MessageView& view, BodyCheck body) {
   const RecordCrcCheck crc = CheckWellFormedCrc(record, view);
   if (crc == RecordCrcCheck::kMatches) return RecordIntegrity::kIntact;
-  if (!view.body.empty() && BodyCrc(view.body) != view.body_crc) return RecordIntegrity::kCorrupt;
+  if (body == BodyCheck::kVerifyCrc && !view.body.empty() && BodyCrc(view.body) != view.body_crc)
+    return RecordIntegrity::kCorrupt;
   const bool overwritten = crc == RecordCrcCheck::kAbsent && LooksOverwritten(view.properties);
   return overwritten || crc == RecordCrcCheck::kDiffers ? RecordIntegrity::kSuspect
                                                         : RecordIntegrity::kBodyIntact;

@@ -17,8 +17,9 @@ enum class RecordIntegrity : uint8_t {
   kCorrupt,     // Its body CRC does not match.
 };
 
-// `view` is the decoded `record`. Threads: any.
-RecordIntegrity IntegrityOf(std::string_view record, const MessageView& view);
+// `view` is the decoded `record`. Pass kTrust if its body CRC has been verified. Threads: any.
+RecordIntegrity IntegrityOf(std::string_view record, const MessageView& view,
+                            BodyCheck body = BodyCheck::kVerifyCrc);
 
 // The one rule for rejecting a record. Apache's broker and OrbitMQ 0.1.0 store stale and producer-supplied
 // record CRCs when they write none of their own, so a kSuspect record is corrupt only if its neighbours in

@@ -21,7 +21,7 @@ constexpr int64_t kSpanBytesMax = 2 << 20;
 constexpr int64_t kSegmentsPerDownloadMax = 8;
 
 Status ClientError(Blocked state) {
-  return Status(StatusCode::kUnavailable, ArchiveReadText(state)).WithRetriable(true);
+  return Status(StatusCode::kUnavailable, BlockedText(state)).WithRetriable(true);
 }
 
 // A copy, so that the caller does not keep the block alive. Empty if there is no such readable record.

@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "store/api/inner_batch.h"
 #include "store/api/record_integrity.h"
+#include "store/log/log_search.h"
 
 namespace orbitmq::store {
 namespace {
@@ -45,16 +46,15 @@ Result<Progress> SegmentChecker::Step() {
   return Progress::kMore;
 }
 
-Status SegmentChecker::CheckIntegrity() {
+Status SegmentChecker::CheckIntegrity() const {
   if (context_.store_options.record_crc == RecordCrc::kNone) return {};
   const MessageView& record = scanner_.record();
   const RecordIntegrity integrity = scanner_.integrity();
-  const auto previous = std::exchange(previous_, integrity);
-  const auto next = integrity == RecordIntegrity::kSuspect
-                        ? IntegrityAt(context_.commit_log, scanner_.position())
-                        : std::nullopt;
-  if (!IsCorrupt(previous, integrity, next) || record.log_offset < context_.catalogs.EmptiedAt(record.topic))
-    return {};
+  const bool corrupt =
+      integrity == RecordIntegrity::kSuspect
+          ? IsSuspectCorrupt(context_.commit_log, CrcRanges(), record, context_.commit_log.appended())
+          : integrity == RecordIntegrity::kCorrupt;
+  if (!corrupt || record.log_offset < context_.catalogs.EmptiedAt(record.topic)) return {};
   return {StatusCode::kCorrupt,
           StrCat("the record at log offset ", record.log_offset.value,
                  " has a wrong record CRC; switch to another master, and replace this store. Only if "

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <optional>
-
 #include "common/env/coalesced_task.h"
 #include "store/archive/catalog_writer.h"
 #include "store/log/log_scanner.h"
@@ -24,7 +22,7 @@ class SegmentChecker final {
   Result<Progress> Step();
 
  private:
-  Status CheckIntegrity();  // Of the scanner's record.
+  Status CheckIntegrity() const;  // Of the scanner's record.
   bool IsUploaded(const MessageView& record) const;
   Status CheckOmission(const MessageView& record) const;
   // Whether the consume queue has hidden or replaced the record, and has not lost it.
@@ -37,7 +35,6 @@ class SegmentChecker final {
   const Manifest& manifest_;
   const LogOffset end_;
   LogScanner scanner_;
-  std::optional<RecordIntegrity> previous_;
 };
 
 }  // namespace orbitmq::store

@@ -238,8 +238,7 @@ void TieredStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundar
   if (const QueueTiers tiers = TiersOf(queue); IsGapUndecided(queue.topic) && local <= tiers.local_min &&
                                                tiers.archived_end < tiers.local_min &&
                                                (!archived || time >= archived->newest)) {
-    return done(
-        Status(StatusCode::kUnavailable, ArchiveReadText(Blocked::kArchiveFailed)).WithRetriable(true));
+    return done(Status(StatusCode::kUnavailable, BlockedText(Blocked::kArchiveFailed)).WithRetriable(true));
   }
   if (!archived) return done(local);
   // The upper boundary precedes the first newer message.

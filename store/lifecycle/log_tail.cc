@@ -25,13 +25,10 @@ Status CorruptBeforeEnd(std::string_view what, std::string_view last_resort) {
 
 }  // namespace
 
-LogTail::LogTail(Dependencies deps, Evidence evidence, LogOffset previous, LogOffset from)
+LogTail::LogTail(Dependencies deps, Evidence evidence, LogOffset from)
     : deps_(deps),
       evidence_(evidence),
-      scanner_(deps.commit_log, from, LogScanner::BodyChecks::kVerify, &deps.crc_ranges) {
-  if (previous < from && previous >= deps.commit_log.min())
-    previous_ = IntegrityAt(deps.commit_log, previous);
-}
+      scanner_(deps.commit_log, from, LogScanner::BodyChecks::kVerify, &deps.crc_ranges) {}
 
 Result<bool> LogTail::Next() {
   const auto found = scanner_.Next();
@@ -47,7 +44,6 @@ Result<bool> LogTail::Next() {
       if (integrity == RecordIntegrity::kSuspect) {
         if (Status s = CheckSuspectRecord(); !s.ok()) return s;
       }
-      previous_ = integrity;
       newest_time_ms_ = std::max(newest_time_ms_, ToEpochMillis(record.store_time));
       return true;
     }
@@ -77,13 +73,12 @@ Result<bool> LogTail::IsPartlyWritten() const {
 // misses it.
 Status LogTail::CheckSuspectRecord() const {
   const LogOffset at = scanner_.record().log_offset;
-  const auto next = IntegrityAt(deps_.commit_log, end_);
-  // If another broker took over at this record, the previous one shows nothing.
-  const bool maybe_first_of_another =
-      deps_.crc_ranges.EndsAt(at) || (!next && (!evidence_.clears_tail || end_ > evidence_.flushed));
-  if (deps_.options.record_crc == RecordCrc::kNone || maybe_first_of_another ||
-      !IsCorrupt(previous_, RecordIntegrity::kSuspect, next))
+  if (deps_.options.record_crc == RecordCrc::kNone ||
+      !IsSuspectCorrupt(deps_.commit_log, deps_.crc_ranges, scanner_.record()))
     return {};
+  // Another broker may have taken over at the last record, and then the previous one shows nothing.
+  const bool flushed_by_us = evidence_.clears_tail && end_ <= evidence_.flushed;
+  if (!flushed_by_us && !IntegrityAt(deps_.commit_log, end_)) return {};
   return CorruptBeforeEnd(
       StrCat(deps_.commit_log.Find(at)->path(), ": the record CRC is wrong at log offset ", at.value),
       "enabledAppendPropCRC=false accepts the message, whose body is intact");

@@ -32,8 +32,7 @@ class LogTail final {
     LogOffset flushed;            // It had flushed the log at least up to here,
     int64_t flushed_time_ms = 0;  // and up to a record with this store time.
   };
-  // `previous` is the record before `from`, or equals `from` if that is unknown.
-  LogTail(Dependencies deps, Evidence evidence, LogOffset previous, LogOffset from);
+  LogTail(Dependencies deps, Evidence evidence, LogOffset from);
 
   // Advances scanner() to the next record, and returns false at the end of the log. Changes no file. kCorrupt
   // if the log is corrupt before its end.
@@ -60,7 +59,6 @@ class LogTail final {
   Dependencies deps_;
   const Evidence evidence_;
   LogScanner scanner_;
-  std::optional<RecordIntegrity> previous_;  // Of the record before the current one.
   int64_t newest_time_ms_ = 0;
   LogOffset end_;
   LogOffset data_end_;  // After the last non-zero byte.

@@ -102,7 +102,7 @@ Result<Recovery::Outcome> Recovery::Run() {
   if (Status s = FinishDeletions(); !s.ok()) return s;
   out_.report.scan_begin = scan_begin_;
   LogTail tail({deps_.files, deps_.clock, deps_.log, deps_.options, deps_.commit_log, out_.crc_ranges},
-               evidence_, out_.last.log_offset, scan_begin_);
+               evidence_, scan_begin_);
   if (Status s = Scan(tail); !s.ok()) return s;
   if (Status s = TruncateLog(tail); !s.ok()) return s;
   if (Status s = TruncateQueues(); !s.ok()) return s;

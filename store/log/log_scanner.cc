@@ -64,6 +64,12 @@ bool LogScanner::EnterNextSegment() {
   return true;
 }
 
+RecordIntegrity LogScanner::integrity() const {
+  if (record_crc_checked_) return RecordIntegrity::kIntact;
+  const bool body_verified = checks_ == BodyChecks::kVerify;
+  return IntegrityOf(record_bytes_, record_, body_verified ? BodyCheck::kTrust : BodyCheck::kVerifyCrc);
+}
+
 bool LogScanner::LacksSector() const {
   // No valid record has store host 0.0.0.0:0 or store time 0, so a later sector of the header is missing.
   if (ToEpochMillis(record_.store_time) == 0 ||

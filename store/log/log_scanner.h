@@ -34,9 +34,7 @@ class LogScanner final {
   // Whether the record had a matching record CRC, which proves header, topic and properties intact.
   bool record_crc_checked() const { return record_crc_checked_; }
   // What the record's checksums show, also outside the CRC ranges.
-  RecordIntegrity integrity() const {
-    return record_crc_checked_ ? RecordIntegrity::kIntact : IntegrityOf(record_bytes_, record_);
-  }
+  RecordIntegrity integrity() const;
   // Whether a disk sector of the record is missing: a power loss may persist a record's first sectors but
   // leave the last ones zero. Intended for records without a checked record CRC. Only their body has a CRC,
   // so this inspects the header, topic and properties.

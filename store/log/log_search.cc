@@ -13,6 +13,8 @@ namespace {
 constexpr int64_t kSearchChunkBytes = int64_t{256} << 10;
 // A body can hold thousands of heads, each of which claims megabytes.
 constexpr int64_t kSearchBudgetBytes = int64_t{1} << 30;
+// Covers a record of the default maxMessageSize and the filler after it.
+constexpr int64_t kNeighbourSearchBytes = int64_t{9} << 20;
 constexpr auto kChunkOverlap = static_cast<int64_t>(kRecordHeadBytes);
 
 // The first record head at or after `from` that states its own position; kNotFound if there is none.
@@ -41,7 +43,38 @@ Result<bool> IsRecord(LogScanner scanner) {
   return found == LogScanner::Found::kRecord;
 }
 
+// The record that ends at `end`, or at the filler that does.
+std::optional<RecordIntegrity> IntegrityBefore(const CommitLog& log, LogOffset end) {
+  const auto segment = log.Find(end + -1);
+  if (segment == nullptr) return std::nullopt;
+  const LogOffset from = std::max(segment->begin(), end + -kNeighbourSearchBytes);
+  std::string bytes(static_cast<size_t>(end - from), '\0');
+  if (!segment->Read(from, bytes).ok()) return std::nullopt;
+  const std::string_view window = bytes;
+  for (size_t i = FindRecordBegin(window, 0); i != std::string::npos; i = FindRecordBegin(window, i + 1)) {
+    const auto head = ReadRecordHead(window.substr(i));
+    const LogOffset at = from + static_cast<int64_t>(i);
+    if (!head || head->log_offset != at || head->total_bytes <= 0 || head->total_bytes > end - at) continue;
+    const std::string_view rest = window.substr(i + static_cast<size_t>(head->total_bytes));
+    const auto follower = PeekRecord(rest);
+    if (rest.empty() || (follower.ok() && follower->IsFiller())) return IntegrityAt(log, at);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+bool IsSuspectCorrupt(const CommitLog& log, const CrcRanges& ranges, const MessageView& record,
+                      LogOffset log_end) {
+  using enum RecordIntegrity;
+  // Another broker took over there, so the previous record shows nothing.
+  if (ranges.EndsAt(record.log_offset)) return false;
+  const LogOffset after = record.log_offset + record.total_bytes;
+  const auto next = after < log_end ? IntegrityAt(log, after) : std::nullopt;
+  // In a log of Apache's broker, the next record decides without a search.
+  if (!IsCorrupt(kIntact, kSuspect, next)) return false;
+  return IsCorrupt(IntegrityBefore(log, record.log_offset), kSuspect, next);
+}
 
 Result<LogOffset> EndOfNonZeroBytes(const CommitLog& log, LogOffset from) {
   LogOffset end = from;

@@ -1,16 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 
 #include "common/message/limits.h"
+#include "common/message/message_codec.h"
 #include "store/log/commit_log.h"
 #include "store/log/crc_ranges.h"
 
 namespace orbitmq::store {
 
 inline constexpr int64_t kLargestRecordBytes = limits::kMessageBodyBytesMax + limits::kRecordOverheadBytesMax;
+
+// Applies IsCorrupt to a `record` of the log that is kSuspect. Reads no record that starts at or after
+// `log_end`, and may read megabytes before `record`. Threads: any that may block.
+bool IsSuspectCorrupt(const CommitLog& log, const CrcRanges& ranges, const MessageView& record,
+                      LogOffset log_end = {INT64_MAX});
 
 // Searches in a part of the log that is not a sequence of valid records. They skip holes in the files, and
 // fail if a read does. Threads: any that may block.

@@ -14,7 +14,7 @@
 #include "store/api/inner_batch.h"
 #include "store/api/limits.h"
 #include "store/api/record_integrity.h"
-#include "store/log/log_scanner.h"
+#include "store/log/log_search.h"
 #include "store/queue/light_queues.h"
 #include "store/queue/unit_checker.h"
 #include "store/read/log_view.h"
@@ -27,8 +27,6 @@ constexpr size_t kUnitsExaminedMax = 16000 / kUnitBytes;
 constexpr auto kHeadBytes = static_cast<int64_t>(kRecordHeadBytes);
 // For a record of unknown size. Small records then need only one read.
 constexpr int64_t kFirstReadBytes = 512;
-// Covers a record of the default maxMessageSize.
-constexpr int64_t kRecordSearchBytes = int64_t{5} << 20;
 constexpr size_t kQueryRecordsMax = 64;  // maxMsgsNumBatch
 // Limits the bytes that one query reads for non-matching records: a client could store many records whose
 // keys collide with a key that others query.
@@ -80,31 +78,6 @@ Status CorruptionAt(LogOffset position, std::string_view what) {
 bool HoldsMessage(const MessageView& record, const ConsumeQueue& queue, QueueOffset at) {
   const auto first = FirstOffsetIn(record, queue.topic(), queue.id());
   return first && *first <= at && at.value - MessageCountOf(record) < first->value;
-}
-
-// The position of the record that ends at `end` in the same segment. Reads megabytes of the log.
-std::optional<LogOffset> FindRecordBefore(const CommitLog& log, LogOffset end) {
-  const auto segment = log.Find(end);
-  if (segment == nullptr || segment->begin() == end) return std::nullopt;
-  const LogOffset from = std::max(segment->begin(), end + -kRecordSearchBytes);
-  const auto bytes = log.Read(from, static_cast<size_t>(end - from));
-  if (!bytes.ok()) return std::nullopt;
-  const std::string_view window = bytes->view();
-  for (size_t i = FindRecordBegin(window, 0); i != std::string_view::npos;
-       i = FindRecordBegin(window, i + 1)) {
-    const auto head = ReadRecordHead(window.substr(i));
-    const LogOffset begin = from + static_cast<int64_t>(i);
-    if (head && head->log_offset == begin && begin + head->total_bytes == end) return begin;
-  }
-  return std::nullopt;
-}
-
-// Reads megabytes of the log.
-bool IsSuspectCorrupt(const CommitLog& log, const MessageView& record) {
-  const auto before = FindRecordBefore(log, record.log_offset);
-  const LogOffset after = record.log_offset + record.total_bytes;
-  return IsCorrupt(before ? IntegrityAt(log, *before) : std::nullopt, RecordIntegrity::kSuspect,
-                   after < log.appended() ? IntegrityAt(log, after) : std::nullopt);
 }
 
 // A corrupt sector that begins inside a tags code also covers the next unit.
@@ -356,9 +329,8 @@ Status StoreReader::Verify(std::string_view record, const MessageView& view, con
   const RecordIntegrity integrity = IntegrityOf(record, view);
   if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(view.log_offset, "the body CRC is wrong");
   if (integrity != RecordIntegrity::kSuspect || deps_.options.record_crc == RecordCrc::kNone) return {};
-  // Another broker took over there, so the previous record shows nothing.
-  if (crc_ranges_at_startup_.EndsAt(view.log_offset)) return {};
-  if (!scan.shared_thread && !IsSuspectCorrupt(deps_.commit_log, view)) return {};
+  const CommitLog& log = deps_.commit_log;
+  if (!scan.shared_thread && !IsSuspectCorrupt(log, crc_ranges_at_startup_, view, log.appended())) return {};
   return {StatusCode::kCorrupt,
           StrCat("the record CRC is wrong at log offset ", view.log_offset.value,
                  "; replace this replica. Without an intact copy, enabledAppendPropCRC=false accepts it")};

@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "store/api/topic_command.h"
 #include "store/archive/catalog_log.h"
+#include "store/log/log_search.h"
 #include "store/log/segment_file.h"
 #include "tools/mqstore/index_check.h"
 #include "tools/mqstore/progress.h"
@@ -62,13 +63,10 @@ void ReportCorruption(StoreDirectory& store, const LogWalk::Corruption& corrupti
 }
 
 // For a record outside the CRC ranges, which a member of a replica group may not have.
-void ReportSuspectRecord(StoreDirectory& store, const store::LogScanner& scanner,
-                         std::optional<store::RecordIntegrity> previous, VerifyResult& result) {
-  const LogOffset at = scanner.record().log_offset;
+void ReportSuspectRecord(StoreDirectory& store, const MessageView& record, VerifyResult& result) {
+  const LogOffset at = record.log_offset;
   const auto segment = store.log().Find(at);
-  const bool corrupt =
-      !store.crc_ranges().EndsAt(at) && store::IsCorrupt(previous, store::RecordIntegrity::kSuspect,
-                                                         store::IntegrityAt(store.log(), scanner.position()));
+  const bool corrupt = store::IsSuspectCorrupt(store.log(), store.crc_ranges(), record);
   result.wrong_record_crc |= corrupt;
   result.findings.Add(
       "record checksum",
@@ -114,15 +112,13 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
                       }});
   std::string newest_catalog;
   int64_t newest_store_time_ms = 0;
-  std::optional<store::RecordIntegrity> integrity;
   {
     ProgressBar bar("verify", total);
     for (bool more = true; more;) {
       switch (walk.Next()) {
         case LogWalk::Step::kRecord:
-          if (const auto previous = std::exchange(integrity, walk.scanner().integrity());
-              integrity == store::RecordIntegrity::kSuspect)
-            ReportSuspectRecord(store, walk.scanner(), previous, result);
+          if (walk.scanner().integrity() == store::RecordIntegrity::kSuspect)
+            ReportSuspectRecord(store, walk.record(), result);
           queues.CheckRecord(walk.record());
           index.CheckRecord(walk.record());
           if (IsCatalogRecord(walk.record())) newest_catalog = walk.record().body;

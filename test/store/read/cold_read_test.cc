@@ -153,6 +153,20 @@ TEST_F(CopiedReadTest, StaleRecordCrcs_BesideValidOnes_DoNotStopTheReader) {
   EXPECT_EQ(store().Read({"T", 0}, {0}, {}, nullptr).record_count, 6);
 }
 
+TEST_F(CopiedReadTest, StaleRecordCrc_FirstInItsSegment_IsJudgedByThePreviousSegment) {
+  const std::string body(static_cast<size_t>(options.segment_bytes * 2 / 3), 'x');
+  options.record_crc = RecordCrc::kNone;
+  Reopen();
+  Append({.body = body});
+  Append({.body = body, .extra_properties = "__CRC32#\0010123456789\2"});
+  options.record_crc = RecordCrc::kWhole;
+  Reopen();
+  Append({});
+  WaitForDispatch();
+  ASSERT_EQ(store().ReadUnits({"T", 0}, {1}, 1).front().log_offset.value, options.segment_bytes);
+  EXPECT_EQ(store().Read({"T", 0}, {1}, {}, nullptr).record_count, 2);
+}
+
 // The record is intact, so a repair or another replica can still deliver it.
 TEST_F(CopiedReadTest, CorruptUnit_StopsTheReaderAtItsMessage) {
   for (int i = 0; i < 20; ++i) Append({.topic = "deleted", .body = std::string(1000, 'x')});
