@@ -170,6 +170,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
   const store::LogCoverage coverage = deps_.store.coverage();
   details.lacks_below = coverage.lost_below.value;
   details.retained_from = coverage.retained_from.value;
+  if (serves_slaves) details.log_begin_at_election = log_begin_at_election_.load().value;
   if (ha.master) return state;
   // After a truncation the tables refer to removed records until the master's tables have been copied.
   const uint64_t tables_generation =
@@ -361,6 +362,7 @@ void ElectedRole::RestoreTopics() {
 void ElectedRole::ServeSlaves(const ControllerView& view) {
   ORBITMQ_CHECK(leading_epoch_ == 0 && view.epoch > resigned_epoch_.load(),
                 "a broker leads in an epoch at most once");
+  log_begin_at_election_.store(deps_.store.watermarks().min);
   leading_epoch_ = view.epoch;
   leading_since_ = deps_.env.clock().Monotonic();
   elected_as_id_ = view.own_id;

@@ -200,6 +200,17 @@ std::string WhyLogIsShort(const GroupState& group, const BrokerHeartbeat& heartb
       "broker is the master");
 }
 
+// Whether `successor` has needed messages that the master already lacked when it was elected. Later deletions
+// do not count, because equal replicas make them at slightly different times.
+bool CompletesMaster(const GroupState& group, const BrokerHeartbeat& successor,
+                     const BrokerHeartbeat& master) {
+  const int64_t lacked_below = master.state.log_begin_at_election;
+  return MoreCompleteReplica(group, successor) == kNoBroker &&
+         (successor.state.retained_from.value_or(INT64_MAX) < lacked_below ||
+          (successor.is_orbitmq() &&
+           successor.state.log_begin < std::min(master.state.lacks_below, lacked_below)));
+}
+
 // Also true for a record that was written before the flag existed.
 bool HadThreeInSync(const GroupRecord& record) {
   return record.had_three_in_sync || proto::HasThreeReplicas(record.in_sync);
@@ -278,7 +289,11 @@ Election DecideElection(const GroupState& group) {
   std::string reason = WhyMasterIsDown(group, successor);
   if (reason.empty()) {
     if (!master_active) return NoElection("the master is unresponsive and will be replaced shortly");
-    if (master->state.ineligible_reason.empty() || !IsHealthy(successor)) return NoElection();
+    if (!IsHealthy(successor)) return NoElection();
+    if (master->state.ineligible_reason.empty()) {
+      if (!CompletesMaster(group, successor, *master)) return NoElection();
+      return {Election::Step::kHandover, best, "the master lacks old messages that an in-sync replica has"};
+    }
     // The master would only win the election again.
     if (const std::string lack = WhyLogIsShort(group, successor); !lack.empty() && MayLead(*master))
       return NoElection(StrCat("the master is unfit, but the next best replica ", lack));

@@ -239,6 +239,7 @@ struct BrokerStatusHeader {
   int64_t lacks_below = 0;
   // By this broker's rules, retention requires the log from this offset on. At least `log_begin`.
   std::optional<int64_t> retained_from{};
+  int64_t log_begin_at_election = 0;  // Masters only.
   // Slaves only: the time since the last contact with the master, or kMasterLost if the connection is closed.
   std::optional<int64_t> master_contact_age_millis{};
   std::string activity{};  // Slaves only: the current activity, if not normal replication.
@@ -251,9 +252,10 @@ struct BrokerStatusHeader {
   ORBITMQ_FIELDS(BrokerStatusHeader, ORBITMQ_OPTIONAL(resigned_epoch), ORBITMQ_OPTIONAL(ineligible_reason),
                  ORBITMQ_OPTIONAL(possibly_behind), ORBITMQ_OPTIONAL(lost_power), ORBITMQ_OPTIONAL(log_begin),
                  ORBITMQ_OPTIONAL(lacks_below), ORBITMQ_OPTIONAL(retained_from),
-                 ORBITMQ_OPTIONAL(master_contact_age_millis), ORBITMQ_OPTIONAL(activity),
-                 ORBITMQ_OPTIONAL(min_in_sync_replicas), ORBITMQ_OPTIONAL(has_cluster_key),
-                 ORBITMQ_OPTIONAL(format_level_max), ORBITMQ_OPTIONAL(initial_format_level))
+                 ORBITMQ_OPTIONAL(log_begin_at_election), ORBITMQ_OPTIONAL(master_contact_age_millis),
+                 ORBITMQ_OPTIONAL(activity), ORBITMQ_OPTIONAL(min_in_sync_replicas),
+                 ORBITMQ_OPTIONAL(has_cluster_key), ORBITMQ_OPTIONAL(format_level_max),
+                 ORBITMQ_OPTIONAL(initial_format_level))
 };
 inline constexpr int64_t kMasterLost = INT32_MAX;
 // A value of `ineligible_reason` that the controller matches: the broker is shutting down and would not
