@@ -98,6 +98,7 @@ orbitmq_module(NAME broker
     metadata/persisted_file.cc
     metadata/quota_table.cc
     metadata/request_modes.cc
+    metadata/retention_table.cc
     metadata/saves.cc
     metadata/shared_table.cc
     metadata/table_copy.cc

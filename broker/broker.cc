@@ -210,8 +210,8 @@ Status BrokerProcess::Open() {
   if (!election_files.ok()) return election_files.status();
   election_files_ = *std::move(election_files);
   const LogOffset confirmed = election_files_ != nullptr ? election_files_->saved_confirmed() : LogOffset{0};
-  const Status loaded = tables_.Load({env_, *executors_.disk, options_, identity_, *clients_, *stats_,
-                                      *limits_, read_pool_, *store_, confirmed});
+  const Status loaded = tables_.Load({env_, *executors_.disk, *executors_.admin, options_, identity_,
+                                      *clients_, *stats_, *limits_, read_pool_, *store_, confirmed});
   if (!loaded.ok()) return loaded;
   StartArchive({env_, options_, identity_, role_view_, tables_}, *std::move(bucket), store_->archive());
   // An outdated broker no longer learns what it must retain.
@@ -266,6 +266,7 @@ void BrokerProcess::CreateHandlers(std::vector<ConfigEntry> overrides) {
                               .groups = *tables_.groups,
                               .users = *tables_.users,
                               .quotas = *tables_.quotas,
+                              .retention = *tables_.retention,
                               .quota_ledger = *tables_.quota_ledger,
                               .offsets = *tables_.offsets,
                               .clients = *clients_,

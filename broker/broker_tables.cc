@@ -164,6 +164,9 @@ Status BrokerTables::Load(const Dependencies& deps) {
   // All replicated tables, with their queues in the metadata log; the store uses queues 0 and 5.
   // Slaves copy them in this order. The users come first, so that a large table cannot delay a revocation.
   add(users, 3, {deps.env, deps.disk, deps.options, path(StoreFile::kUsers)});
+  add(retention, 6,
+      {deps.env, deps.disk, deps.worker, deps.options, *format_level, deps.store,
+       path(StoreFile::kRetention)});
   add(topics, 1,
       {deps.env, deps.disk, deps.options, *format_level, deps.limits[Limit::kTopics],
        path(StoreFile::kTopics)});

@@ -9,6 +9,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/quota_table.h"
+#include "broker/metadata/retention_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/metadata/user_table.h"
 #include "broker/quota/quota_ledger.h"
@@ -28,13 +29,14 @@ struct BrokerTables final {
   struct Dependencies {
     Env& env;
     Executor& disk;  // Writes the files.
-    const SnapshotCell<BrokerOptions>& options;
+    Executor& worker;
+    SnapshotCell<BrokerOptions>& options;
     const BrokerIdentity& identity;
     const ClientTable& clients;
     BrokerStats& stats;
     LimitRegistry& limits;
     ReadPool& read_pool;
-    const store::MessageStore& store;
+    store::MessageStore& store;
     LogOffset confirmed;  // Under a controller, the log had reached this offset.
   };
   // Checks that the broker can serve the data directory, and creates config/ in a new one. Call it before
@@ -56,6 +58,7 @@ struct BrokerTables final {
   std::unique_ptr<UserTable> users{};
   std::shared_ptr<QuotaLedger> quota_ledger{};  // Follows `quotas`. Shared with the requests in flight.
   std::unique_ptr<QuotaTable> quotas{};
+  std::unique_ptr<RetentionTable> retention{};
   std::unique_ptr<ConsumerOffsets> offsets{};
   TableList all{};  // The tables above.
   std::unique_ptr<MasterServices> services{};

@@ -277,6 +277,7 @@ constexpr std::array kRows = {
     ROW(kChangeArchive, SuperUser(kUpdate), kNoSubjects, kAdmin, kTableChange, kFenced, archive_admin,
         Change),
     ROW(kVerifyArchive, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, archive_admin, Verify),
+    ROW(kGetRetentionTable, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetRetentionTable),
 };
 #undef STATS_ROW
 #undef ROW
@@ -324,6 +325,12 @@ constexpr auto kRejectedCodes = [] {
   }
   return rejected;
 }();
+
+auto ConfigurationCheckOf(const AccessControl* access) {
+  return [access](const net::ServerRequest& request) {
+    return access == nullptr || access->Permits(request.principal().get(), {Code::kUpdateBrokerConfig});
+  };
+}
 
 auto MemberCheckOf(const AccessControl* access) {
   return [access](const net::ServerRequest& request, const std::string& group) {
@@ -373,6 +380,7 @@ Handlers::Handlers(const Dependencies& p)
                    p.replica.deps.worker,
                    {p.replica.deps.loop, p.identity, p.replica.resolver, *p.replica.rpc,
                     [&tables = p.replica.cluster_tables] { return tables.ReplicaGroups(); }},
+                   ConfigurationCheckOf(p.access),
                    p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands,
                    p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
       group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin}),
@@ -384,10 +392,26 @@ Handlers::Handlers(const Dependencies& p)
                   MemberCheckOf(p.access)}),
       offset_admin({p.env, p.options, p.identity, p.topics, p.groups, p.clients, p.offsets, p.store, p.stats,
                     p.deleted_unread, lite_lag, p.parked_requests, p.replica.deps.worker}),
-      broker_admin({p.env, p.options, p.topics, p.identity, p.clients, p.services, p.store, p.stats, p.ha,
-                    *p.replica.policy, p.replica.role.role_view(), p.limits, p.env.clock().Wall(),
-                    [&publisher = p.replica.publisher] { publisher.RegisterSoon(); }, p.offsets_lowered,
-                    OptionChanges(p.option_overrides)}),
+      broker_admin({p.env,
+                    p.options,
+                    p.topics,
+                    p.identity,
+                    p.clients,
+                    p.services,
+                    p.store,
+                    p.stats,
+                    p.ha,
+                    *p.replica.policy,
+                    p.replica.role.role_view(),
+                    p.limits,
+                    p.env.clock().Wall(),
+                    [&publisher = p.replica.publisher] { publisher.RegisterSoon(); },
+                    p.offsets_lowered,
+                    OptionChanges(p.option_overrides),
+                    p.retention,
+                    *p.replica.rpc,
+                    p.replica.replicas,
+                    p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
       relay({p.env, p.identity, p.topics, p.groups, p.clients, p.store}),
       dead_letters({p.env.clock(), p.options, p.identity, p.topics, p.groups, p.offsets, p.clients, p.store,
                     p.stats, p.quota_ledger}),

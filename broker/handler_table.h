@@ -52,6 +52,7 @@ struct Handlers final {
     GroupTable& groups;
     UserTable& users;
     QuotaTable& quotas;
+    RetentionTable& retention;
     QuotaLedger& quota_ledger;
     ConsumerOffsets& offsets;
     ClientTable& clients;

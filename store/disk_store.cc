@@ -103,7 +103,8 @@ Result<std::unique_ptr<MessageStore>> DiskStore::Open(Env& env, StoreOptions opt
   if (Status s = CheckOptions(options); !s.ok()) return s;
   auto hours = ParseDeleteHours(options.delete_when);
   if (!hours.ok()) return hours.status();
-  RetentionRules retention_rules{options.retention, *std::move(hours), options.disk_ratio_max};
+  RetentionRules retention_rules{options.retention, *std::move(hours), options.disk_ratio_max,
+                                 options.retention_bytes, options.delete_unexpired};
   const std::string root = options.root;
   auto store =
       std::make_unique<DiskStore>(env, std::move(options), std::move(retention_rules), std::move(on_arrival));
@@ -343,9 +344,7 @@ void DiskStore::DeleteExpired() {
   (void)executors_.disk->Post([this] { retention_.DeleteExpired(); });
 }
 
-void DiskStore::SetRetentionRules(RetentionRules rules) {
-  (void)executors_.disk->Post([this, rules = std::move(rules)] { retention_.SetRules(rules); });
-}
+void DiskStore::SetRetentionRules(RetentionRules rules) { retention_.SetRules(std::move(rules)); }
 
 void DiskStore::AddDeletionListener(DeletionListener listener) {
   (void)executors_.disk->Post(

@@ -36,6 +36,7 @@ target_compile_definitions(mqstore PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 # The queries, diagnoses and actions behind mqadmin and the console. This library prints nothing.
 orbitmq_module(NAME admin COLD
   SRCS
+    admin/actions/config_change.cc
     admin/actions/drain_broker.cc
     admin/actions/election.cc
     admin/actions/extend_topics.cc

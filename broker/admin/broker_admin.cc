@@ -14,10 +14,12 @@
 #include "remoting/access/security_warnings.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/protocol/json/json.h"
 #include "remoting/rpc/limits_reply.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/unsaved_config_reply.h"
+#include "remoting/stubs/stub_call.h"
 #include "store/api/archive.h"
 #include "store/api/store_files.h"
 #include "store/log/tail_backup.h"
@@ -50,6 +52,8 @@ bool Contains(const std::vector<std::string>& keys, std::string_view key) {
   return std::find(keys.begin(), keys.end(), key) != keys.end();
 }
 
+bool SetsRole(const ConfigEntry& entry) { return entry.key == "brokerRole" || entry.key == "brokerId"; }
+
 // Whether the log identified by discardedLogEnd has been discarded: this slave's own log or, on a master,
 // that of a slave that is now replicating.
 bool DivergedLogDiscarded(const HaStatus& status) {
@@ -70,34 +74,39 @@ OptionFiles OptionFilesOf(const BrokerOptions& options) {
   return {options.config_file, store::PathOf(options.store_path_root_dir, store::StoreFile::kChangedOptions)};
 }
 
+bool BrokerAdmin::AdmitUpdate(net::ServerRequest& request, std::span<const ConfigEntry> entries) {
+  const auto reject = [&request](int32_t code, std::string remark) {
+    ReplyError(request, code, std::move(remark));
+    return false;
+  };
+  for (const ConfigEntry& entry : entries) {
+    if (std::ranges::count(kForbiddenKeys, entry.key) > 0)
+      return reject(ResponseCode::kNoPermission, StrCat("Can not update config in black list: ", entry.key));
+  }
+  if (deps_.role.operator_change_pending()) {
+    return reject(ResponseCode::kSystemBusy,
+                  "nothing was changed: a role change is in progress; retry when it has finished");
+  }
+  if (deps_.options.Get()->enable_controller_mode && std::ranges::any_of(entries, SetsRole)) {
+    return reject(
+        ResponseCode::kSystemError,
+        "nothing was changed: this broker's role is managed by the controllers; use mqadmin electMaster");
+  }
+  if ((request.command().flag & proto::kFlagForwarded) != 0 && deps_.retention.follower())
+    return reject(ResponseCode::kSystemBusy, "this broker is not the master");
+  return true;
+}
+
 void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   auto entries = ParseProperties(request.command().body, "UPDATE_BROKER_CONFIG");
   if (!entries.ok()) return ReplyBadRequest(request, entries.status());
-  for (const ConfigEntry& entry : *entries) {
-    if (std::find(std::begin(kForbiddenKeys), std::end(kForbiddenKeys), entry.key) ==
-        std::end(kForbiddenKeys)) {
-      continue;
-    }
-    return ReplyError(request, ResponseCode::kNoPermission,
-                      StrCat("Can not update config in black list: ", entry.key));
-  }
-  if (deps_.role.operator_change_pending()) {
-    return ReplyError(request, ResponseCode::kSystemBusy,
-                      "nothing was changed: a role change is in progress; retry when it has finished");
-  }
+  if (!AdmitUpdate(request, *entries)) return;
+  deps_.retention.TakeEffect();
   const auto before = deps_.options.Get();
   BrokerOptions options = WithLevelDefaults(*before);
   const auto bindings = BindBrokerOptions(options);
   const ConfigReport report = ApplyConfig(bindings, *entries, ApplyMode::kReload);
   if (Status applied = report.status(); !applied.ok()) return ReplyBadRequest(request, applied);
-  const auto sets_role = [](const ConfigEntry& entry) {
-    return entry.key == "brokerRole" || entry.key == "brokerId";
-  };
-  if (before->enable_controller_mode && std::ranges::any_of(*entries, sets_role)) {
-    return ReplyError(
-        request, ResponseCode::kSystemError,
-        "nothing was changed: this broker's role is managed by the controllers; use mqadmin electMaster");
-  }
   // Apache's mqadmin sends one key at a time, so brokerId is missing. A master's ID is always 0.
   if (options.broker_role != before->broker_role && options.broker_role != BrokerRole::kSlave &&
       !Contains(report.changed, "brokerId")) {
@@ -113,15 +122,18 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   options.broker_role = before->broker_role;
   options.broker_id = before->broker_id;
   const bool role_changes = role.role != before->broker_role || role.id != before->broker_id;
-  std::erase_if(*entries, [&](const ConfigEntry& entry) {
-    if (!sets_role(entry)) return false;
-    role.entries.push_back(entry);
-    return true;
-  });
+  std::vector<ConfigEntry> shared;
+  std::vector<ConfigEntry> local;
+  for (const ConfigEntry& entry : *entries)
+    (SetsRole(entry) ? role.entries : deps_.retention.Covers(entry.key) ? shared : local).push_back(entry);
   for (const std::string& warning : report.warnings) StrAppend(role.remark, warning, "; ");
-  if (Status written = entries->empty() ? Status() : WriteConfigFile(*entries, role.remark); !written.ok()) {
+  if (Status written = local.empty() ? Status() : WriteConfigFile(local, role.remark); !written.ok()) {
     return ReplyError(request, ResponseCode::kSystemError,
                       StrCat("nothing was changed: ", options.config_file, ": ", written.text()));
+  }
+  if (!shared.empty()) {
+    if (shared_retention_raises_.load() == retention_raises_) shared_options_ = before;
+    deps_.retention.Change(shared);
   }
   if (!report.changed.empty() || options.min_in_sync_explicit != before->min_in_sync_explicit) {
     deps_.store.replication().SetAckPolicy(ToAckPolicy(options));
@@ -136,7 +148,47 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
     if (deps_.on_reload) deps_.on_reload();
   }
   if (role_changes) return ChangeRole(std::move(request), std::move(role), report.warning_reason);
-  ReplyOk(request, std::move(role.remark), report.warning_reason);
+  if (shared.empty()) return ReplyOk(request, std::move(role.remark), report.warning_reason);
+  ShareRetention(std::move(request), shared, std::move(role.remark), report.warning_reason);
+}
+
+// A failover that undoes a longer retention loses messages, so such a change fails unless it is replicated. A
+// shorter one must succeed regardless, because it is the remedy for full disks.
+void BrokerAdmin::ShareRetention(net::ServerRequest request, std::span<const ConfigEntry> entries,
+                                 std::string remark, Reason warning) {
+  const bool required = RetainsMore(*deps_.options.Get(), *shared_options_);
+  if (required) ++retention_raises_;
+  auto reply = [this, required, warning, raises = retention_raises_, text = std::move(remark),
+                waiting = std::move(request)](const Result<Done>& shared) mutable {
+    if (shared.ok()) {
+      shared_retention_raises_.store(raises);
+      return ReplyOk(waiting, std::move(text), warning);
+    }
+    StrAppend(text,
+              "the change is in effect on this broker, but a failover may undo it; repeat it when the "
+              "replicas are in sync: ",
+              shared.status().text());
+    if (required) return ReplyError(waiting, ResponseCode::kSystemError, std::move(text));
+    ReplyOk(waiting, std::move(text), warning);
+  };
+  if (deps_.retention.follower()) return ForwardToMaster(entries, std::move(reply));
+  if (!required) return reply(Done{});
+  if (deps_.ack_gate == nullptr) return deps_.retention.Flush(std::move(reply));
+  deps_.ack_gate->Barrier(std::move(reply));
+}
+
+void BrokerAdmin::ForwardToMaster(std::span<const ConfigEntry> entries, Completion<Done> done) {
+  constexpr Duration kTimeout = std::chrono::milliseconds(2500);  // Shorter than the timeout of the tools.
+  const auto master = ParseEndpoint(deps_.replicas.Get()->master);
+  if (!master.ok()) return done(Status(StatusCode::kUnavailable, "the group has no master"));
+  proto::Command update =
+      net::BareRequest(proto::RequestCode::kUpdateBrokerConfig, EditProperties("", entries));
+  update.flag |= proto::kFlagForwarded;
+  net::Invoke<Done>(deps_.rpc, *master, std::move(update), kTimeout, std::move(done));
+}
+
+void BrokerAdmin::GetRetentionTable(net::ServerRequest request) {
+  ReplyBody(request, deps_.retention.Snapshot());
 }
 
 Status BrokerAdmin::WriteConfigFile(std::span<const ConfigEntry> entries, std::string& remark) {
@@ -197,20 +249,24 @@ void BrokerAdmin::GetConfig(net::ServerRequest request) {
   // Omit the TLS options and most access options, which reveal the location of keys. mqadmin doctor and
   // explainAccess need the rest.
   const auto& access = options.access;
-  const std::string access_mode = StrCat("authenticationEnabled=", access.authentication_enabled,
-                                         "\naccessControlDryRun=", access.dry_run,
-                                         "\nauthorizationEnabled=", access.authorization_enabled,
-                                         "\nauthenticationWhitelist=", access.authentication_whitelist,
-                                         "\nauthorizationWhitelist=", access.authorization_whitelist, "\n");
+  std::string more = StrCat("authenticationEnabled=", access.authentication_enabled,
+                            "\naccessControlDryRun=", access.dry_run,
+                            "\nauthorizationEnabled=", access.authorization_enabled,
+                            "\nauthenticationWhitelist=", access.authentication_whitelist,
+                            "\nauthorizationWhitelist=", access.authorization_whitelist, "\n");
+  for (const auto& [key, value] : deps_.retention.Overridden())
+    more += RenderSetting(StrCat(key, proto::kConfiguredSuffix), value);
   ReplyHeader(
       request, header,
       RenderProperties({BrokerOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
                         LimitOptionTable(LimitScope::kBroker).Bind(options.limits)}) +
-          access_mode + net::RenderSecurityWarnings(deps_.env, {access, options.tls, options.config_file}));
+          more + net::RenderSecurityWarnings(deps_.env, {access, options.tls, options.config_file}));
 }
 
 void BrokerAdmin::GetUnsavedConfig(net::ServerRequest request) {
   BrokerOptions running = *deps_.options.Get();
+  // A restart keeps the replica group's values, whatever the configuration has.
+  for (const auto& [key, value] : deps_.retention.Overridden()) deps_.option_changes.Forget(key);
   BrokerOptions restart;
   // An error does not matter here: the defaults of reloadable options are resolved first.
   const auto resolve = [&] { (void)ResolveDefaults(deps_.env.identity(), restart); };

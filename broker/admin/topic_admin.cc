@@ -10,6 +10,7 @@
 #include "broker/admin/lite/lite_lag.h"
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/table_page.h"
+#include "broker/admin/topic_retention_sync.h"
 #include "broker/metadata/attributes.h"
 #include "broker/metadata/derived_topics.h"
 #include "common/base/strings.h"
@@ -243,6 +244,23 @@ void TopicAdmin::ReplaceUnknownGroups(const std::set<std::string>& topics, proto
   if (finished) deps_.offsets.RemoveGroup(names::kUnknownGroups);
 }
 
+bool TopicAdmin::UpdateOrReply(const proto::TopicConfig& config, std::string_view attribute_changes,
+                               net::ServerRequest& request) {
+  const auto options = deps_.options.Get();
+  // Otherwise the right to one topic would be enough to fill the disk, and so to stop all sends.
+  if (HoldsLogLonger(*options, deps_.topics.Find(config.topic_name), attribute_changes) &&
+      !deps_.may_configure(request)) {
+    ReplyError(request, ResponseCode::kNoPermission,
+               StrCat("a reserve.time above fileReservedTime (", options->file_reserved_time,
+                      " hours) keeps the messages of all topics on the disk; ask a user with the right "
+                      "Update on the cluster to set it"));
+    return false;
+  }
+  const Status updated = deps_.topics.Update(config, attribute_changes, request.administrative_holder());
+  if (!updated.ok()) ReplyError(request, ResponseCode::kInvalidParameter, std::string(updated.text()));
+  return updated.ok();
+}
+
 void TopicAdmin::Update(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::CreateTopicRequestHeader>(request);
   if (!header) return;
@@ -265,10 +283,7 @@ void TopicAdmin::Update(net::ServerRequest request) {
   if (!body) return;
   body->topic_config_list = {config};  // Only the topic in the header has been authorized.
   auto update = [this, config, changes = header->attributes](net::ServerRequest prepared) {
-    if (Status updated = deps_.topics.Update(config, changes, prepared.administrative_holder());
-        !updated.ok()) {
-      return ReplyError(prepared, ResponseCode::kInvalidParameter, std::string(updated.text()));
-    }
+    if (!UpdateOrReply(config, changes, prepared)) return;
     deps_.draining_queues.RemoveDrained();
     deps_.env.log().Info("topic updated", {{"topic", config.topic_name},
                                            {"read_queues", config.read_queue_nums},
@@ -285,11 +300,7 @@ void TopicAdmin::UpdateList(net::ServerRequest request) {
   if (!body) return;
   auto update = [this, configs = body->topic_config_list](net::ServerRequest prepared) {
     for (const proto::TopicConfig& config : configs) {
-      const std::string changes = AttributeChangesOf(config.attributes);
-      if (Status updated = deps_.topics.Update(config, changes, prepared.administrative_holder());
-          !updated.ok()) {
-        return ReplyError(prepared, ResponseCode::kInvalidParameter, std::string(updated.text()));
-      }
+      if (!UpdateOrReply(config, AttributeChangesOf(config.attributes), prepared)) return;
     }
     deps_.draining_queues.RemoveDrained();
     ReplyWhenDurable(std::move(prepared));

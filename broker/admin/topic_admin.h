@@ -44,6 +44,8 @@ class TopicAdmin final {
     const GroupTable& groups;
     Executor& admin;
     RemoteConsumers::Dependencies cluster;
+    // Whether the sender has the right to change the options of this broker.
+    std::function<bool(const net::ServerRequest&)> may_configure;
     // Both are null without a controller.
     TopicCommands* topic_commands = nullptr;
     AckGate* ack_gate = nullptr;
@@ -75,6 +77,9 @@ class TopicAdmin final {
  private:
   bool IsSystem(std::string_view topic) const;
   Status CheckTopicConfig(const proto::TopicConfig& config) const;
+  // Changes a topic on behalf of `request`, or responds with an error and returns false.
+  bool UpdateOrReply(const proto::TopicConfig& config, std::string_view attribute_changes,
+                     net::ServerRequest& request);
   bool IsBroadcasting(std::string_view group, std::string_view topic) const;
   std::set<std::string> ClusteringGroupsOf(const std::string& topic) const;
   bool MayNameConsumer(const OffsetKey& key, Holder sender) const;

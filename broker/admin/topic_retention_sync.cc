@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/metadata/attributes.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 
@@ -16,6 +17,15 @@ constexpr Duration kCurrentTopicTableTimeout = std::chrono::minutes(10);
 constexpr size_t kFloorsPerCommandMax = 200;
 
 }  // namespace
+
+bool HoldsLogLonger(const BrokerOptions& options, const TopicRef& topic, std::string_view attribute_changes) {
+  if (options.clean_file_forcibly_enable || !options.tiered_store_url.empty()) return false;
+  proto::TopicConfig config = topic == nullptr ? proto::TopicConfig() : topic->config;
+  const auto before = proto::ReserveTimeOf(config);
+  if (!ApplyTopicAttributeChanges(attribute_changes, topic == nullptr, config.attributes).ok()) return false;
+  const auto after = proto::ReserveTimeOf(config);
+  return after > before && after > std::chrono::hours(options.file_reserved_time);
+}
 
 TopicRetentionSync::TopicRetentionSync(Clock& clock, const TopicTable& topics,
                                        store::TopicRetention& retention)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <string_view>
 #include <vector>
 
 #include "broker/elected_durability/topic_commands.h"
@@ -10,6 +11,10 @@
 #include "store/api/topic_retention.h"
 
 namespace orbitmq::broker {
+
+// Whether these changes raise the reserve.time of `topic`, which is null if it is new, so that it holds the
+// log beyond fileReservedTime even on a full disk.
+bool HoldsLogLonger(const BrokerOptions& options, const TopicRef& topic, std::string_view attribute_changes);
 
 // Passes the topics' reserve.time attributes to the store, on masters and on slaves. On an elected
 // master, it also writes the records that hide expired messages on all replicas.

@@ -469,7 +469,7 @@ void AddRetention(Rows& rows) {
       {IntOption<&B::file_reserved_time>("fileReservedTime", {0, 1'000'000}, Reload::kYes,
                                          "Message retention time, in hours."),
        IntOption<&B::retention_bytes>(
-           "retentionBytes", {0}, Reload::kNo,
+           "retentionBytes", {0}, Reload::kYes,
            "Commit log size to retain, in bytes. Segments entirely older than this much data are deleted "
            "regardless of fileReservedTime and deleteWhen. 0 disables the limit."),
        TextOption<&B::tiered_store_url>("tieredStoreUrl", Reload::kNo,
@@ -496,7 +496,7 @@ void AddRetention(Rows& rows) {
                                                       "Disk usage, in percent, above which the oldest "
                                                       "segments are deleted even if they have not expired."),
        BoolOption<&B::clean_file_forcibly_enable>(
-           "cleanFileForciblyEnable", Reload::kNo,
+           "cleanFileForciblyEnable", Reload::kYes,
            "Whether unexpired segments may be deleted above diskSpaceCleanForciblyRatio. If false, the "
            "broker keeps them and rejects sends when the disk fills up. With --standalone, the default is "
            "false unless that ratio is set."),

@@ -175,7 +175,9 @@ Result<store::RetentionRules> ToRetentionRules(const BrokerOptions& options) {
   if (!hours.ok()) return hours.status();
   return store::RetentionRules{.retention = std::chrono::hours(options.file_reserved_time),
                                .delete_hours = *std::move(hours),
-                               .disk_ratio_max = options.disk_max_used_space_ratio / 100.0};
+                               .disk_ratio_max = options.disk_max_used_space_ratio / 100.0,
+                               .retention_bytes = options.retention_bytes,
+                               .delete_unexpired = options.clean_file_forcibly_enable};
 }
 
 int64_t HotBytesOf(const BrokerOptions& options) {

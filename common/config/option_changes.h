@@ -35,6 +35,7 @@ class OptionChanges final {
 
   // Notes the keys of `entries` that are reloadable options in `tables`. Secrets are never reloadable.
   void Record(std::span<const OptionBinding> tables, std::span<const ConfigEntry> entries);
+  void Forget(const std::string& key) { changed_.erase(key); }
 
   struct Query {
     OptionFiles paths;

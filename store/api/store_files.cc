@@ -44,6 +44,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kConsumeModes, "config/messageRequestMode.json", kKeep, kAfterLog, kReplace, kJson},
     {kUsers, "config/orbitmqUsers.json", kKeep, kAfterLog, kReplace, kJson},
     {kQuotas, "config/orbitmqQuotas.json", kKeep, kBeforeLog, kReplace, kJson},
+    {kRetention, "config/orbitmqRetention.json", kKeep, kAfterLog, kReplace, kJson},
     {kConsumerOffsets, "config/consumerOffset.json", kKeep, kBeforeLog, kReplace, kJson},
     {kLightQueueOffsets, "config/lmqConsumerOffset.json", kKeep, kBeforeLog, kReplace, kJson},
     {kDelayOffsets, "config/delayOffset.json", kKeep, kBeforeLog, kReplace, kJson},

@@ -36,6 +36,7 @@ enum class StoreFile : uint8_t {
   kConsumeModes,
   kUsers,
   kQuotas,
+  kRetention,
   kConsumerOffsets,
   kLightQueueOffsets,
   kDelayOffsets,

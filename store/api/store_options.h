@@ -21,11 +21,13 @@ enum class FlushMode : uint8_t { kAsync, kSync };
 // Parses deleteWhen ("04;16") into hours of the day. kInvalidArgument names the invalid entry.
 Result<std::vector<int>> ParseDeleteHours(std::string_view text);
 
-// When old segments are deleted. These options may change while the store runs.
+// When old segments are deleted. These StoreOptions may change while the store runs.
 struct RetentionRules {
   Duration retention{};
   std::vector<int> delete_hours;
   double disk_ratio_max = 0;
+  int64_t retention_bytes = 0;
+  bool delete_unexpired = true;
   bool operator==(const RetentionRules&) const = default;
 };
 

@@ -37,13 +37,6 @@ double NearlyFullRatio(const StoreOptions& options) {
   return std::min(options.disk_ratio_force, options.disk_ratio_reject);
 }
 
-// Turning off delete_unexpired is not enough, because one topic's attribute must not make a shared broker
-// reject the sends of all topics. A broker that also goes by free bytes runs on someone's own machine, where
-// other programs fill the disk.
-bool KeepsTopicsOnAFullDisk(const StoreOptions& options) {
-  return !options.delete_unexpired && options.disk_ratio_base_bytes > 0;
-}
-
 }  // namespace
 
 Result<std::vector<int>> ParseDeleteHours(std::string_view text) {
@@ -113,7 +106,7 @@ LogUsage Retention::Usage() const {
     usage.limit_option = options.disk_ratio_force <= options.disk_ratio_reject ? "diskSpaceCleanForciblyRatio"
                                                                                : "diskSpaceWarningLevelRatio";
   }
-  if (KeepsTopicsOnAFullDisk(options)) usage.limit_option = "diskRatioBaseBytes";
+  if (!rules_.Get()->delete_unexpired) usage.limit_option = "cleanFileForciblyEnable";
   if (const int64_t limit = SizeLimit(); limit > 0 && limit < usage.bytes_max) {
     usage.bytes_max = limit;
     usage.limit_option = "retentionBytes";
@@ -219,8 +212,10 @@ void Retention::DeleteExpired() {
 void Retention::SetRules(RetentionRules rules) {
   if (rules == *rules_.Get()) return;
   rules_.Set(std::move(rules));
-  pressure_ = CheckDiskUsage();
-  BeginRound();
+  (void)deps_.disk_executor.Post([this] {
+    pressure_ = CheckDiskUsage();
+    BeginRound();
+  });
 }
 
 Retention::Pressure Retention::CheckDiskUsage() {
@@ -254,7 +249,7 @@ Retention::Pressure Retention::CheckDiskUsage() {
     deps_.write_state.Resume();
     deps_.on_space_available();
   }
-  if (used > options.disk_ratio_force && options.delete_unexpired) return Pressure::kDeleteOldest;
+  if (used > options.disk_ratio_force && rules_.Get()->delete_unexpired) return Pressure::kDeleteOldest;
   return used > rules_.Get()->disk_ratio_max ? Pressure::kDeleteExpired : Pressure::kNone;
 }
 
@@ -287,7 +282,7 @@ bool Retention::IsExpired(const SegmentFile& segment) const {
 
 // With tiered storage, the limit must not cost messages, and the archive does not serve light queues.
 int64_t Retention::SizeLimit() const {
-  const int64_t limit = deps_.options.retention_bytes;
+  const int64_t limit = rules_.Get()->retention_bytes;
   return limit > 0 && deps_.catalogs.AnyInLightQueues() ? 0 : limit;
 }
 
@@ -300,8 +295,6 @@ bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
   if (deps_.options.await_topic_retention && !deps_.topics.confirmed()) return true;
   return !deps_.topics.HasScanned(segment.end()) || deps_.topics.HolderBelow(segment.end()).has_value();
 }
-
-bool Retention::OverridesTopics() const { return nearly_full_ && !KeepsTopicsOnAFullDisk(deps_.options); }
 
 bool Retention::IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const {
   return segment.end() <= archived_end && !deps_.catalogs.AnyInLightQueues();
@@ -350,11 +343,11 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
   if (!reserve_exhausted_ || deps_.has_read_failure()) return false;
   // The operator prefers rejected sends to a loss. Pending messages outlive their segment's retention time,
   // and the archive does not replace them.
-  if (!deps_.options.delete_unexpired) {
+  if (!rules_.Get()->delete_unexpired) {
     if (kept_log_throttle_.Allows(deps_.clock)) {
       deps_.log.Error(
           "the disk is full, but the oldest log file may have pending messages; add disk space, or "
-          "restart with cleanFileForciblyEnable=true to accept the loss of the oldest messages",
+          "set cleanFileForciblyEnable=true to accept the loss of the oldest messages",
           {{"file", oldest->path()}, {"disk", DescribeSpace()}});
     }
     return false;
@@ -394,13 +387,15 @@ Progress Retention::DeleteSegment() {
                              !BugInjected(Bug::kDeleteUnarchived);
   const bool replaced = IsReplacedByArchive(*oldest, archive.archived_end);
   const bool replaced_under_pressure = replaced && nearly_full_;
-  const bool forced = pressure_ == Pressure::kDeleteOldest || replaced_under_pressure;
+  const bool may_force = rules_.Get()->delete_unexpired;  // It may have changed since the disk was checked.
+  const bool forced = (may_force && pressure_ == Pressure::kDeleteOldest) || replaced_under_pressure;
   if (oldest->end() >= archive.keep_from || (awaits_upload && !forced)) return Progress::kIdle;
   const bool over_size_limit = !awaits_upload && ExceedsSizeLimit(*oldest);
   const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();
   if (!over_size_limit && !forced && !(may_delete_expired && IsExpired(*oldest))) return Progress::kIdle;
-  if (!over_size_limit && !replaced_under_pressure && !OverridesTopics() && IsHeldByTopic(*oldest))
-    return Progress::kIdle;
+  // Any tenant can make an archived topic hold the log, by sending to one of its light queues.
+  const bool overrides_topics = nearly_full_ && (may_force || oldest->end() <= archive.archived_end);
+  if (!over_size_limit && !overrides_topics && IsHeldByTopic(*oldest)) return Progress::kIdle;
   if (!IsCheckpointed(oldest->end()) || !IsReleased(oldest)) return Progress::kIdle;
   --deletions_left_;
   const bool early = !over_size_limit && forced && !replaced && (awaits_upload || !IsExpired(*oldest));

@@ -29,8 +29,8 @@ namespace orbitmq::store {
 // Deletes old segments, and then the queue units, queue files and index files that pointed into them.
 // Segments older than the retention time are deleted during the hours in deleteWhen; segments outside the
 // newest retention_bytes of the log are deleted at any hour. An expired segment is kept while it contains
-// unexpired messages of a topic with its own retention time, unless the log exceeds retention_bytes or the
-// disk is above disk_ratio_force or disk_ratio_reject (see OverridesTopics).
+// unexpired messages of a topic with its own retention time, unless the log exceeds retention_bytes. Above
+// disk_ratio_force or disk_ratio_reject, that holds only with delete_unexpired off and outside the archive.
 //
 // Also monitors the disks of the log and of the store root, and acts on the fuller one:
 //  - Above disk_ratio_max it deletes tail backups (tail_backup.h) first, and expired segments at any hour.
@@ -72,7 +72,7 @@ class Retention final {
   // Starts a cleaning round. This round and the next ones delete expired segments at any hour (Apache's
   // executeDeleteFilesManually).
   void DeleteExpired();
-  // Replaces the rules and starts a cleaning round.
+  // Replaces the rules before it returns, and starts a cleaning round. Threads: one at a time.
   void SetRules(RetentionRules rules);
   // See MessageStore::AddDeletionListener.
   void AddListener(DeletionListener listener) { listeners_.push_back(std::move(listener)); }
@@ -114,8 +114,6 @@ class Retention final {
   Pressure pressure_ = Pressure::kNone;  // As of the last check.
   bool reserve_exhausted_ = false;       // The reserve above disk_ratio_reject was used up at the last check.
   bool nearly_full_ = false;  // At the last check, the disk was above disk_ratio_force or disk_ratio_reject.
-  // Whether the disk is too full to keep expired segments for topics.
-  bool OverridesTopics() const;
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
   bool IsExpired(const SegmentFile& segment) const;
@@ -137,7 +135,6 @@ class Retention final {
   Progress TrimQueuesAndIndex();
 
   Dependencies deps_;
-  // Changed on the disk executor; DescribeSpace reads them on any thread.
   SnapshotCell<RetentionRules> rules_;
   std::atomic<double> log_used_ratio_{0};
   std::atomic<double> root_used_ratio_{0};

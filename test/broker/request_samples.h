@@ -222,6 +222,7 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kGetArchiveReport, Sample<proto::GetArchiveReportRequestHeader>},
     {Code::kChangeArchive, Sample<proto::ChangeArchiveRequestHeader>},
     {Code::kVerifyArchive, Sample<proto::VerifyArchiveRequestHeader>},
+    {Code::kGetRetentionTable, SampleWithoutHeader},
     {Code::kGetUnsavedConfig, SampleWithoutHeader},
     {Code::kDescribeBrokerConfig, SampleWithoutHeader},
     {Code::kGetAuditLog, SampleWithoutHeader},

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tests mqadmin canStop on a cluster with TLS and access control. Each case builds on the previous ones.
+"""Tests mqadmin canStop, and updateBrokerConfig with a stopped replica, on a cluster with TLS and access
+control. Each case builds on the previous ones.
 
 usage: mqadmin_can_stop_test.py BIN_DIR [CASE...]
 """
@@ -9,7 +10,7 @@ import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from fixture import Fixture, main
+from fixture import CLUSTER, Fixture, main
 from harness import case, free_ports
 
 NO = 5
@@ -67,6 +68,31 @@ def last_server_of_its_kind_cannot_stop(cluster):
     cluster.await_no(cluster.single, "broker-b would have 0 in-sync replicas", "--wait", 1)
     first = cluster.namesrvs[0]
     cluster.await_no(first.replace("127.0.0.1", "localhost"), "-n must list every NameServer", "-n", first)
+
+
+@case
+def option_of_the_cluster_reaches_every_replica_or_reports_it(cluster):
+    def update(key, value, code=0):
+        return cluster.run("updateBrokerConfig", "-c", CLUSTER, "-k", key, "-v", value, code=code)
+
+    def values(key):
+        return [config[key] for config in cluster.json("getBrokerConfig", "-c", CLUSTER).values()]
+
+    cluster.run("raiseFormatLevel", "--level", 2)
+    update("defaultQueryMaxNum", 77)
+    assert values("defaultQueryMaxNum") == ["77"] * 4
+    cluster.run("updateBrokerConfig", "-b", cluster.single, "-k", "fileReservedTime", "-v", 100)
+    assert "fileReservedTime is 100 here and 72 on broker-a" in cluster.call("doctor").stdout
+
+    groups = cluster.json("getSyncStateSet", "-b", "broker-a")["groups"]
+    slave = next(address for address in cluster.replicas if address != groups[0]["masterAddress"])
+    cluster.processes[slave].stop()
+    assert slave in update("defaultQueryMaxNum", 32, code=3).stderr
+    assert f"{slave} does not respond; it will copy" in update("fileReservedTime", 168).stderr
+    index = cluster.replicas.index(slave)
+    cluster.replicas[index] = cluster.start_replica("broker-a", f"a{index}")
+    cluster.until(lambda: values("fileReservedTime") == ["168"] * 4)
+    cluster.await_yes(cluster.replicas[index - 1])
 
 
 @case

@@ -63,6 +63,14 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     report = fixture.call("doctor").stdout
     assert "topic audit holds" in report and "but retentionBytes deletes its messages" in report, report
 
+    def expires(key, value):
+        plan = fixture.json("updateBrokerConfig", "-c", CLUSTER, "-k", key, "-v", value, "--dry-run")
+        return plan.get("expiresMessages", False)
+
+    assert expires("fileReservedTime", 1) and not expires("fileReservedTime", 3)
+    assert expires("retentionBytes", 1) and not expires("retentionBytes", 900_000)
+    assert not expires("tieredStoreFileReservedTime", 1)
+
     assert set_time(fixture, audit, 1, "--dry-run")["messagesToHide"] == 2
     assert sorted(fixture.run("consume", "-t", audit, "-e").stdout.split()) == ["a", "b"]
     assert set_time(fixture, audit, 1, "--yes")["messagesToHide"] == 2

@@ -13,6 +13,7 @@
 #include "remoting/access/failure_limiter.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/security/stored_users.h"
+#include "remoting/protocol/bodies/topics/topic_consumers.h"
 #include "remoting/protocol/headers/pop.h"
 #include "remoting/stubs/stub_call.h"
 #include "test/broker/access/access_fixture.h"
@@ -74,6 +75,27 @@ class AccessControlTest : public AccessFixture {
 
   std::unique_ptr<Caller> alice_;
 };
+
+TEST_F(AccessControlTest, ReserveTimeThatHoldsAFullDisk_NeedsTheRightToConfigureTheCluster) {
+  const auto set = [](Caller& user, int hours) {
+    proto::CreateTopicRequestHeader topic{"A", "TBW102", 1, 1, 6};
+    topic.attributes = StrCat("+reserve.time=", hours);
+    return user.Call(MakeRequest(RequestCode::kUpdateAndCreateTopic, topic)).code;
+  };
+  EXPECT_EQ(set(*alice_, 100), 0) << "a full disk overrides it";
+  Admin(net::BareRequest(RequestCode::kUpdateBrokerConfig, "cleanFileForciblyEnable=false"));
+  EXPECT_EQ(set(*alice_, 100), 0) << "it is unchanged";
+  EXPECT_EQ(set(*alice_, 101), kDenied);
+  EXPECT_EQ(set(*alice_, 1), 0);
+  EXPECT_EQ(set(*alice_, 72), 0);
+  proto::TopicsWithConsumers list;
+  list.topic_config_list.emplace_back().topic_name = "A";
+  list.topic_config_list.back().attributes = {{"+reserve.time", "73"}};
+  EXPECT_EQ(
+      alice_->Call(net::BareRequest(RequestCode::kUpdateAndCreateTopicList, proto::EncodeBody(list))).code,
+      kDenied);
+  EXPECT_EQ(set(*NewUser("operator", {Allow("Topic:A", "All"), Allow("Cluster:*", "Update")}), 720), 0);
+}
 
 TEST_F(AccessControlTest, RecordOfAnotherTopic_IsNotReachableByPosition) {
   const std::string forged = Property(property::kRealTopic, "A") + Property(property::kRetryTopic, "A");

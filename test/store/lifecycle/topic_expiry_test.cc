@@ -163,8 +163,17 @@ TEST_F(TopicExpiryTest, LongerTime_TopicPurged_ReleasesSegments) {
   EXPECT_EQ(store().stats().segment_count, 1);
 }
 
-TEST_F(TopicExpiryTest, LongerTime_DiskNearlyFull_IsOverriddenWithWarning) {
+TEST_F(TopicExpiryTest, LongerTime_DiskFullWithoutForcedDeletion_IsKept) {
   options.delete_unexpired = false;
+  ASSERT_NO_FATAL_FAILURE(HoldThirdSegment());
+  disk().SetSpaceLimit(disk().UsedBytes() * 100 / 95);
+  Pass(hours(0));
+  EXPECT_EQ(FirstSegment(), 2);
+  EXPECT_FALSE(store().writable().ok());
+  EXPECT_EQ(retention().Report().log.limit_option, "cleanFileForciblyEnable");
+}
+
+TEST_F(TopicExpiryTest, LongerTime_DiskNearlyFull_IsOverriddenWithWarning) {
   ASSERT_NO_FATAL_FAILURE(HoldThirdSegment());
   disk().SetSpaceLimit(disk().UsedBytes() * 100 / 80);
   Pass(hours(0));

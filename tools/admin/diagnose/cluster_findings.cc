@@ -105,7 +105,8 @@ std::string_view WaysToGainSpace(const BrokerSnapshot& broker) {
   if (UploadsAreOverdue(broker))
     return "restore the uploads to tiered storage (see mqadmin archive), or add disk space";
   if (!DeletesByForce(broker)) {
-    return "free or add disk space, or lower fileReservedTime; segments with pending messages, such as "
+    return "free or add disk space, or lower fileReservedTime and any longer reserve.time (mqadmin "
+           "topicRetention); segments with pending messages, such as "
            "timers, stay until there is space for two more segments and a slave's replication lag";
   }
   return "free disk space, lower fileReservedTime, or move the store to a larger disk";
@@ -519,6 +520,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineRoutes(snapshot, findings);
   ExamineSecrets(snapshot, findings);
   ExamineAccess(snapshot, findings);
+  ExamineRetentionOptions(snapshot, findings);
   ExamineArchives(snapshot, findings);
   for (const auto& [where, limits] : snapshot.limits) {
     for (Finding& finding : ExamineLimits(limits, where)) findings.push_back(std::move(finding));

@@ -106,7 +106,62 @@ void ExamineArchiveProgress(const BrokerSnapshot& broker, int64_t now_ms, Findin
   }
 }
 
+std::string RetentionOptionOf(const BrokerSnapshot& broker, std::string_view key) {
+  const auto found = broker.config.find(std::string(key));
+  return found == broker.config.end() ? "" : Printable(Trim(found->second));
+}
+
+// Reports where `broker` differs from `other`, which is its master or that of another group.
+void CompareRetention(const BrokerSnapshot& broker, const BrokerSnapshot& other, FindingList& findings) {
+  for (const std::string_view key : proto::kRetentionOptions) {
+    const std::string own = RetentionOptionOf(broker, key);
+    const std::string theirs = RetentionOptionOf(other, key);
+    if (own.empty() || theirs.empty() || own == theirs) continue;
+    const bool same_group = broker.name == other.name;
+    findings.push_back(
+        {Severity::kWarning, same_group ? LocationOf(broker) : broker.name,
+         StrCat(key, " is ", own, " here and ", theirs, " on ",
+                same_group ? "the master: after a failover, consumers may skip messages"
+                           : other.name + ": a topic on both keeps only a part of its older messages"),
+         StrCat(same_group ? "set" : "unless this is intended, set",
+                " one value: mqadmin updateBrokerConfig -c ", ShellWord(broker.cluster), " -k ",
+                ShellWord(key), " -v VALUE")});
+  }
+}
+
+void ExamineOverriddenRetention(const std::vector<const BrokerSnapshot*>& replicas, FindingList& findings) {
+  for (const std::string_view key : proto::kRetentionOptions) {
+    for (const BrokerSnapshot* replica : replicas) {
+      const std::string value = RetentionOptionOf(*replica, key);
+      const std::string configured = RetentionOptionOf(*replica, StrCat(key, proto::kConfiguredSuffix));
+      if (configured.empty() || configured == value) continue;
+      findings.push_back({Severity::kHint, replica->name,
+                          StrCat(key, "=", value, " was set for the replica group and is in effect; ",
+                                 replica->address, " is configured with ", configured),
+                          "put the value that you want into the configuration files, for new replica groups, "
+                          "and set it with mqadmin "
+                          "updateBrokerConfig -c"});
+      break;
+    }
+  }
+}
+
 }  // namespace
+
+void ExamineRetentionOptions(const ClusterSnapshot& snapshot, FindingList& findings) {
+  std::map<std::string, std::vector<const BrokerSnapshot*>> groups;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (!broker.config.empty()) groups[broker.name].push_back(&broker);
+  }
+  std::map<std::string, const BrokerSnapshot*> first_of_cluster;
+  for (const auto& [name, replicas] : groups) {
+    ExamineOverriddenRetention(replicas, findings);
+    const BrokerSnapshot& master = *replicas.front();  // They are sorted by id.
+    if (master.id != kMasterId) continue;
+    for (const BrokerSnapshot* replica : replicas) CompareRetention(*replica, master, findings);
+    CompareRetention(master, *first_of_cluster.try_emplace(master.cluster, &master).first->second, findings);
+  }
+}
 
 std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionBody& broker) {
   // A log that is younger than an hour counts as an hour old, so that a first burst is not extrapolated.
@@ -123,7 +178,7 @@ std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionB
     if (longer && topic.oldest_age_ms && needed_bytes(topic) > bytes_max) at_risk.push_back(topic);
     if (topic.held_bytes > 0) holding.push_back(topic);
   }
-  const std::string outcome = broker.limit_option == "diskRatioBaseBytes"
+  const std::string outcome = broker.limit_option == "cleanFileForciblyEnable"
                                   ? "the disk is nearly full"
                                   : StrCat(Printable(broker.limit_option), " deletes its messages");
   std::vector<RetentionFinding> findings;

@@ -19,6 +19,9 @@ struct RetentionFinding {
 // log's average growth rate, and those that keep the most disk space. Names at most five topics of each kind.
 std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionBody& broker);
 
+// Reports replicas, and replica groups of one cluster, that differ in proto::kRetentionOptions. Does no I/O.
+void ExamineRetentionOptions(const ClusterSnapshot& snapshot, FindingList& findings);
+
 // Checks the tiered storage of every replica group. Does no I/O.
 void ExamineArchives(const ClusterSnapshot& snapshot, FindingList& findings);
 

@@ -82,18 +82,29 @@ ApiResult PutSetting(ApiCall& call) {
   const ConfigSetting setting{call.parameters().Text("key"), call.parameters().Text("value")};
   const auto before = call.admin().Call(&net::AdminStub::GetConfig, *broker);
   if (!before.ok()) return before.status();
-  const auto settings = ParseProperties(*before);
+  auto settings = ParseProperties(*before);
   const auto old = settings.find(setting.key);
   if (old == settings.end())
     return Status(StatusCode::kNotFound, StrCat("the broker has no setting ", Printable(setting.key)));
-  call.Describe(StrCat("change ", setting.key, " on ", broker->ToString(), " from '", old->second, "' to '",
-                       setting.value, "'"));
-  call.AddCommand("updateBrokerConfig",
-                  {{"brokerAddr", broker->ToString()}, {"key", setting.key}, {"value", setting.value}});
-  const ConfigChange change = ChangeConfig(call.cluster(), &net::AdminStub::UpdateConfig, {*broker}, setting,
-                                           [&call](const Endpoint&, const net::ConfigReply& reply) {
-                                             if (!reply.remark.empty()) call.report().Warn(reply.remark);
-                                           });
+  Result<ReplicaTargets> targets = ReplicaTargets{.brokers = {*broker}};
+  if (!IsPerReplicaOption(setting.key))
+    targets = FindReplicaTargets(call.cluster(), {.broker_name = settings["brokerName"]});
+  if (!targets.ok()) return targets.status();
+  if (targets->brokers.empty()) targets->brokers = {*broker};
+  const std::string where =
+      targets->brokers.size() == 1 ? broker->ToString() : StrCat("all replicas of ", settings["brokerName"]);
+  const std::string expiry = DescribeExpiry(call.cluster(), targets->brokers, setting);
+  call.Describe(StrCat("change ", setting.key, " on ", where, " from '", old->second, "' to '", setting.value,
+                       "'", expiry.empty() ? "" : ", and ", expiry));
+  if (!expiry.empty()) call.report().Warn("expired messages cannot be brought back");
+  for (const Endpoint& replica : targets->brokers) {
+    call.AddCommand("updateBrokerConfig",
+                    {{"brokerAddr", replica.ToString()}, {"key", setting.key}, {"value", setting.value}});
+  }
+  const ConfigChange change = ChangeReplicas(call.cluster(), *targets, setting,
+                                             [&call](const Endpoint&, const net::ConfigReply& reply) {
+                                               if (!reply.remark.empty()) call.report().Warn(reply.remark);
+                                             });
   if (Status changed = change.outcomes.status(); !changed.ok()) return changed;
   return Json::Members();
 }

@@ -1117,7 +1117,7 @@ paths:
     - {name: key, in: path, required: true, schema: {type: string}}
     put:
       tags: [Brokers]
-      summary: Change a setting
+      summary: Change a setting on all replicas of the broker
       requestBody:
         content:
           application/json:

@@ -133,23 +133,34 @@ Status RunGetBrokerConfig(Session& session) {
   return failure;
 }
 
-Status RunUpdateBrokerConfig(Session& session) {
-  const std::string key = session.args().Text("key");
-  const std::string value = session.args().Text("value");
-  const bool slaves = session.args().Has("updateAllBroker") && !session.args().Has("brokerAddr");
-  const auto brokers = slaves ? session.cluster().MastersAndSlavesOf(session.args().Text("clusterName"))
-                              : session.Targets("brokerAddr", "clusterName");
+Result<ReplicaTargets> BrokersToConfigure(Session& session) {
+  const Arguments& args = session.args();
+  if (!args.Has("brokerAddr") && (args.Has("updateAllBroker") || !IsPerReplicaOption(args.Text("key"))))
+    return FindReplicaTargets(session.cluster(), {.cluster_name = args.Text("clusterName")});
+  auto brokers = session.Targets("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
+  return ReplicaTargets{.brokers = *std::move(brokers)};
+}
+
+Status RunUpdateBrokerConfig(Session& session) {
+  const ConfigSetting setting{session.args().Text("key"), session.args().Text("value")};
+  const auto targets = BrokersToConfigure(session);
+  if (!targets.ok()) return targets.status();
+  if (const std::string expiry = DescribeExpiry(session.cluster(), targets->brokers, setting);
+      !expiry.empty()) {
+    session.Warn(StrCat("this change will ", expiry));
+    session.out().JsonField("expiresMessages", true);
+    if (Status confirmed = session.Confirm(expiry); !confirmed.ok()) return confirmed;
+  }
   const auto on_updated = [&](const Endpoint& broker, const net::ConfigReply& reply) {
     // As in Apache's mqadmin, this line only means that the broker returned no error. A broker also returns
     // no error for an unknown key.
     session.ReportSuccess(StrCat("update broker config success, ", broker.ToString()));
     session.ReportRemark(broker, reply.remark);
   };
-  const ConfigChange change =
-      ChangeConfig(session.cluster(), &net::AdminStub::UpdateConfig, *brokers, {key, value}, on_updated);
+  const ConfigChange change = ChangeReplicas(session.cluster(), *targets, setting, on_updated);
   const Status changed = change.outcomes.status();
-  return changed.ok() ? UnknownKeyError(session, key, change.servers_without_key) : changed;
+  return changed.ok() ? UnknownKeyError(session, setting.key, change.servers_without_key) : changed;
 }
 
 // Returns the brokers selected by -b or -c, or else the masters of all clusters.
@@ -196,9 +207,9 @@ constexpr CliOption kGetBrokerConfig[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters and slaves of this cluster"}};
 constexpr CliOption kUpdateBrokerConfig[] = {
     kThisBroker,
-    {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters of this cluster"},
+    {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters and slaves of this cluster"},
     {"a", "updateAllBroker", ValueKind::kText, Need::kOptional,
-     "with -c, also update the slaves (the value is ignored)"},
+     "with -c, also set brokerRole, brokerId or discardedLogEnd on the slaves (the value is ignored)"},
     {"k", "key", ValueKind::kText, Need::kRequired, "name of the setting"},
     {"v", "value", ValueKind::kText, Need::kRequired, "new value"}};
 constexpr CliOption kBrokerConsumeStats[] = {
@@ -218,7 +229,7 @@ constexpr CommandSpec kBrokerCommands[] = {
     {"getBrokerConfig", "Brokers", "Show the configuration of brokers", kGetBrokerConfig,
      "mqadmin getBrokerConfig -c DefaultCluster", ServerRequirement::kNameServerOptional, RunGetBrokerConfig},
     {"updateBrokerConfig", "Brokers", "Update a broker setting", kUpdateBrokerConfig,
-     "mqadmin updateBrokerConfig -b 10.0.0.1:10911 -k fileReservedTime -v 48",
+     "mqadmin updateBrokerConfig -c DefaultCluster -k fileReservedTime -v 168",
      ServerRequirement::kNameServerOptional, RunUpdateBrokerConfig},
     {"cleanExpiredCQ", "Brokers", "Delete consume queues whose messages have expired", kClean,
      "mqadmin cleanExpiredCQ -c DefaultCluster", ServerRequirement::kNameServerOptional, RunCleanExpiredCq},

@@ -9,6 +9,7 @@
 namespace orbitmq::proto {
 
 ORBITMQ_BODY_CODEC(TopicRetentionBody)
+ORBITMQ_BODY_CODEC(StoredRetention)
 
 std::optional<std::chrono::hours> ParseReserveTime(std::string_view value) {
   constexpr int64_t kHoursMax = 1'000'000;  // 114 years, so that arithmetic on times cannot overflow.

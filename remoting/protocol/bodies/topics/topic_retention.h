@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// The topic attribute reserve.time, and GET_TOPIC_RETENTION (900229), an OrbitMQ extension.
+// The topic attribute reserve.time, and the OrbitMQ extensions GET_TOPIC_RETENTION (900229) and
+// GET_RETENTION_TABLE (900254).
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "remoting/protocol/bodies/data_version.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
 
 namespace orbitmq::proto {
@@ -37,7 +41,8 @@ struct TopicRetentionEntry {
 // The members that describe the log are filled in only if some topic has its own retention time.
 struct TopicRetentionBody {
   int64_t file_reserved_hours = 0;
-  std::string limit_option{};  // The option that determines log_bytes_max.
+  // The option that determines log_bytes_max. cleanFileForciblyEnable: the broker rejects sends instead.
+  std::string limit_option{};
   int64_t log_age_ms = 0;
   int64_t log_bytes = 0;
   int64_t log_bytes_max = 0;  // The size of the log at which the broker overrides reserve.time.
@@ -46,6 +51,24 @@ struct TopicRetentionBody {
   ORBITMQ_FIELDS(TopicRetentionBody, ORBITMQ_OPTIONAL(file_reserved_hours), ORBITMQ_OPTIONAL(limit_option),
                  ORBITMQ_OPTIONAL(log_age_ms), ORBITMQ_OPTIONAL(log_bytes), ORBITMQ_OPTIONAL(log_bytes_max),
                  ORBITMQ_OPTIONAL(more), ORBITMQ_OPTIONAL(topics))
+};
+
+// The broker options that decide which messages a replica group keeps.
+inline constexpr std::string_view kRetentionOptions[] = {
+    "fileReservedTime", "retentionBytes", "tieredStoreFileReservedTime", "cleanFileForciblyEnable"};
+inline bool IsRetentionOption(std::string_view key) { return std::ranges::count(kRetentionOptions, key) > 0; }
+// While the replica group's value of such an option is in effect, GET_BROKER_CONFIG reports the broker's own
+// under the option's name with this suffix.
+inline constexpr std::string_view kConfiguredSuffix = ".configured";
+
+// The file config/orbitmqRetention.json, the response to GET_RETENTION_TABLE, and a metadata record. The maps
+// have the values of kRetentionOptions, as in a configuration file.
+struct StoredRetention {
+  DataVersion data_version{};                       // Not used in a record.
+  std::map<std::string, std::string> superseded{};  // Used only in the file.
+  std::map<std::string, std::string> values{};
+  ORBITMQ_FIELDS(StoredRetention, ORBITMQ_OPTIONAL(data_version), ORBITMQ_OPTIONAL(superseded),
+                 ORBITMQ_REQUIRED(values))
 };
 
 }  // namespace orbitmq::proto

@@ -393,7 +393,9 @@ TEST(Doctor, ReplicaConfigMismatch_IsReported) {
             "W a 10.0.0.2:10911: messageDelayLevel is 1s 6s here and 1s 5s on the master: delayed messages "
             "are delivered at different times while the slave is the acting master\n"
             "W a 10.0.0.2:10911: flushDiskType is ASYNC_FLUSH here and SYNC_FLUSH on the master: sends are "
-            "acknowledged before the slave has flushed them\n");
+            "acknowledged before the slave has flushed them\n"
+            "W a 10.0.0.2:10911: fileReservedTime is 48 here and 72 on the master: after a failover, "
+            "consumers may skip messages\n");
   snapshot = HealthyCluster();
   Configure(snapshot, "flushDiskType", "ASYNC_FLUSH", "SYNC_FLUSH");
   EXPECT_EQ(FindingsText(snapshot), "");

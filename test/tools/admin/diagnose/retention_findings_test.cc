@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "common/base/strings.h"
 #include "tools/admin/diagnose/retention_findings.h"
 
 namespace orbitmq::tools {
@@ -32,6 +33,27 @@ TEST(RetentionFindingsTest, TimeExceedsTheDisk_WarnsBeforeTheLimitIsReached) {
             "diskSpaceCleanForciblyRatio deletes its messages when the log reaches 200 GiB; it has 100 GiB");
   EXPECT_FALSE(findings[1].at_risk);
   EXPECT_TRUE(findings[1].what.starts_with("topic fits holds 28 GiB")) << findings[1].what;
+}
+
+TEST(RetentionFindingsTest, RetentionOptionsDiffer_ReportsReplicasAndGroupsOfOneCluster) {
+  ClusterSnapshot snapshot;
+  const auto add = [&](const char* cluster, const char* name, BrokerId id, const char* hours) {
+    snapshot.brokers.push_back({.cluster = cluster, .name = name, .id = id, .address = StrCat("host:", id)});
+    snapshot.brokers.back().config = {{"fileReservedTime", hours}};
+  };
+  add("c", "a", 0, "168");
+  add("c", "a", 1, "168");
+  add("c", "a", 2, "72");
+  add("c", "b", 0, "24");
+  add("other", "x", 0, "1");
+  snapshot.brokers.back().config["fileReservedTime.configured"] = "72";
+  FindingList findings;
+  ExamineRetentionOptions(snapshot, findings);
+  ASSERT_EQ(findings.size(), 3u);
+  EXPECT_EQ(findings[0].where, "a host:2");
+  EXPECT_TRUE(findings[0].what.starts_with("fileReservedTime is 72 here and 168 on the master"));
+  EXPECT_TRUE(findings[1].what.starts_with("fileReservedTime is 24 here and 168 on a"));
+  EXPECT_EQ(findings[2].severity, Severity::kHint);
 }
 
 TEST(RetentionFindingsTest, TieredTopic_NeedsNoDiskSpace) {
