@@ -2,15 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Redraws the charts in docs/images from the tables of the performance pages.
 
-    bench/draw_charts.py [FILE_NAME...]           default: all charts
-    bench/draw_charts.py --soak SAMPLES IMAGE...  plot the samples.csv of a soak campaign, as SVG or PNG
+    bench/draw_charts.py [FILE_NAME...]             default: all charts
+    bench/draw_charts.py --soak SAMPLES IMAGE...    plot the samples.csv of a soak campaign, as SVG or PNG
+    bench/draw_charts.py --steady RESULTS IMAGE...  plot the steady-results.jsonl of bench/compare_kafka
 
 Run it after updating a table. It needs the Debian package python3-matplotlib.
 """
 
 import csv
+import json
 import pathlib
 import re
+import statistics
 import sys
 
 try:
@@ -23,6 +26,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/performance.md"
 KAFKA_PAGE = ROOT / "docs/reference/kafka-performance.md"
 COLOURS = {"OrbitMQ": "#1f6feb", "OrbitMQ, batch topic": "#79b8ff", "Apache": "#8c959f", "Kafka": "#8c959f"}
+CURVE_COLOURS = {"OrbitMQ": COLOURS["OrbitMQ"], "Kafka": "#57606a", "Apache RocketMQ": "#d97706"}
 # File name -> the rows that it shows, by the beginning of their first cell.
 CHARTS = {
     "summary.svg": ["Send, async flush (", "Send, sync flush (", "Pull (", "Send p99 at 20,000",
@@ -99,6 +103,33 @@ def draw_soak(samples_path, images):
         save(figure, image)
 
 
+def draw_steady(results_path, images):
+    """One panel per workload, with a percentile curve for each system. A band shows the range of runs."""
+    workloads = {}
+    for result in map(json.loads, pathlib.Path(results_path).read_text().splitlines()):
+        workloads.setdefault(result["workload"], {}).setdefault(result["system"], []).append(result)
+    figure = Figure(figsize=(9, 4), layout="constrained")
+    panels = figure.subplots(1, len(workloads), sharey=True, squeeze=False)[0]
+    for axes, (title, systems) in zip(panels, workloads.items()):
+        for system, runs in systems.items():
+            one_in = [100 / (100 - percentile) for percentile in runs[0]["percentiles"]]
+            points = list(zip(*(run["delivery_ms"] for run in runs)))
+            colour = CURVE_COLOURS[system]
+            axes.loglog(one_in, list(map(statistics.median, points)), color=colour, label=system)
+            axes.fill_between(one_in, list(map(min, points)), list(map(max, points)), color=colour,
+                              alpha=0.15, linewidth=0)
+        axes.set_title(title, loc="left", fontsize=10, fontweight="bold", pad=3)
+        axes.set_xticks([2, 10, 100, 1000, 10000], ["50", "90", "99", "99.9", "99.99"])
+        axes.set_xlabel("Percentile")
+        axes.yaxis.set_major_formatter("{x:g}")
+        axes.minorticks_off()
+        axes.grid(linewidth=0.4)
+    panels[0].set_ylabel("Time until delivery (ms), lower is better")
+    panels[0].legend(frameon=False)
+    for image in images:
+        save(figure, image)
+
+
 def save(figure, path):
     figure.savefig(path, metadata=dict.fromkeys(("Creator", "Date", "Format", "Type")))
 
@@ -106,10 +137,10 @@ def save(figure, path):
 def main():
     # Keep text as text, and make the output reproducible.
     matplotlib.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "orbitmq"})
-    if sys.argv[1:2] == ["--soak"]:
+    if plot := {"--soak": draw_soak, "--steady": draw_steady}.get("".join(sys.argv[1:2])):
         if len(sys.argv) < 4 or not pathlib.Path(sys.argv[2]).is_file():
-            sys.exit("error: --soak needs the samples.csv of a soak campaign, followed by the image to write")
-        draw_soak(sys.argv[2], sys.argv[3:])
+            sys.exit(f"error: {sys.argv[1]} needs a file of results, followed by the image to write")
+        plot(sys.argv[2], sys.argv[3:])
         return
     table = read_table() | read_kafka_tables()
     for name in sys.argv[1:] or CHARTS:

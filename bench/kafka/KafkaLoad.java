@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -10,6 +12,10 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Scanner;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntToLongFunction;
+import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
@@ -26,7 +32,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
  * Kafka's load generator for bench/compare_kafka. Its argument is the broker's address. It accepts the
- * commands of sdk_load.cc, and also `create TOPIC PARTITIONS`, `flush TOPIC MS` and `delete TOPIC`.
+ * commands of sdk_load.cc, and also `create TOPIC PARTITIONS REPLICAS`, `set TOPIC OPTION VALUE` and
+ * `delete TOPIC`.
  */
 public final class KafkaLoad {
     private final String address;
@@ -51,8 +58,8 @@ public final class KafkaLoad {
         }
     }
 
-    private void setFlushInterval(String name, String millis) throws Exception {
-        var change = new AlterConfigOp(new ConfigEntry("flush.ms", millis), AlterConfigOp.OpType.SET);
+    private void setOption(String name, String option, String value) throws Exception {
+        var change = new AlterConfigOp(new ConfigEntry(option, value), AlterConfigOp.OpType.SET);
         var resource = new ConfigResource(ConfigResource.Type.TOPIC, name);
         admin.incrementalAlterConfigs(Map.of(resource, List.of(change))).all().get();
     }
@@ -124,6 +131,50 @@ public final class KafkaLoad {
         return bytes / body.length;
     }
 
+    private static String valuesAt(long[] ranks, long[] values, int skipped) {
+        long[] sorted = Arrays.stream(values, skipped, values.length).sorted().toArray();
+        return Arrays.stream(ranks).mapToObj(rank -> sorted[(int) (sorted.length * rank / 1_000_000)] + " ")
+            .collect(Collectors.joining());
+    }
+
+    private String steady(Scanner words) throws Exception {
+        long rate = words.nextLong();
+        int skipped = (int) (rate * words.nextLong() / 1000);
+        int count = skipped + (int) (rate * words.nextLong() / 1000);
+        long[] ranks = LongStream.range(0, words.nextInt()).map(unused -> words.nextLong()).toArray();
+        read(firstOffsets.size());  // The producer began with one message for each queue.
+
+        long[] acks = new long[count];
+        long[] deliveries = new long[count];
+        long start = System.nanoTime();
+        IntToLongFunction microsSinceDue =
+            number -> Math.floorDiv(System.nanoTime() - start, 1000) - number * 1_000_000L / rate;
+        var reader = new Thread(() -> {
+            for (int left = count; left > 0;) {
+                for (var message : consumer.poll(Duration.ofSeconds(1))) {
+                    int number = ByteBuffer.wrap(message.value()).getInt();
+                    deliveries[number] = microsSinceDue.applyAsLong(number);
+                    left--;
+                }
+            }
+        });
+        reader.start();
+        for (int i = 0; i < count; i++) {
+            int number = i;
+            for (long late; (late = microsSinceDue.applyAsLong(number)) < 0;) {
+                LockSupport.parkNanos(-late * 1000);
+            }
+            ByteBuffer.wrap(body).putInt(number);
+            producer.send(new ProducerRecord<>(topic, body), (result, error) -> {
+                exitOn(error);
+                acks[number] = microsSinceDue.applyAsLong(number);
+            });
+        }
+        producer.flush();
+        reader.join();
+        return valuesAt(ranks, acks, skipped) + valuesAt(ranks, deliveries, skipped);
+    }
+
     private void close() {
         if (producer != null) {
             producer.close();
@@ -141,15 +192,16 @@ public final class KafkaLoad {
         String command = words.next();
         switch (command) {
             case "create" ->
-                admin.createTopics(List.of(new NewTopic(words.next(), words.nextInt(), (short) 1)))
+                admin.createTopics(List.of(new NewTopic(words.next(), words.nextInt(), words.nextShort())))
                     .all().get();
-            case "flush" -> setFlushInterval(words.next(), words.next());
+            case "set" -> setOption(words.next(), words.next(), words.next());
             case "delete" -> admin.deleteTopics(List.of(words.next())).all().get();
             case "producer" -> startProducer(words);
             case "send" -> result = send(words.nextLong());
             case "latency" -> result = latency(words.nextLong());
             case "consumer" -> startConsumer(words.next());
             case "read" -> result = read(words.nextLong());
+            case "steady" -> result = steady(words);
             case "close" -> close();
             default -> throw new IllegalArgumentException("unknown command: " + command);
         }

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Turns the results of bench/compare_kafka into the tables of docs/reference/kafka-performance.md."""
+"""Turns the results of bench/compare_kafka into the tables of the manual."""
 
 import pathlib
 import re
 import statistics
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / 'docs/reference/kafka-performance.md'
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def number(value):
@@ -96,10 +96,10 @@ def tables(rows, results):
     }
 
 
-def update_page(new_tables):
+def update_page(page, new_tables):
     """Replaces the first table after each heading."""
-    text = PAGE.read_text()
+    text = page.read_text()
     for heading, table in new_tables.items():
         old = re.compile(r'(?m)(^\|.*\n)+').search(text, text.index(f'# {heading}\n'))
         text = text[:old.start()] + table + text[old.end():]
-    PAGE.write_text(text)
+    page.write_text(text)

@@ -10,16 +10,23 @@
 //   latency MS       Sends one message at a time. Prints the count, and the p50 and p99 in nanoseconds.
 //   consumer GROUP   Starts a consumer for the last producer's topic. It fetches nothing yet.
 //   read COUNT       Reads at least this many messages from the beginning. Prints the count.
+//   steady RATE WARM_MS MS COUNT RANK...
+//                    Sends RATE messages per second on a fixed schedule while the consumer reads them. After
+//                    WARM_MS, measures for MS from the time at which each message was due. Prints the
+//                    microseconds until the acknowledgement at each of the COUNT ranks (in parts per
+//                    million), and then those until the delivery.
 //   close            Stops the producer and the consumer.
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
+#include <cstring>
 #include <iostream>
 #include <optional>
 #include <random>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -45,6 +52,7 @@ void Require(const Status& status) {
 
 void RequireSent(const Result<SendResult>& result) {
   if (!result.ok()) Require(result.status());
+  if (result->status != SendStatus::kOk) Exit("a message was stored, but not flushed or replicated");
 }
 
 template <typename T>
@@ -60,6 +68,28 @@ T NextArgument() {
   return value;
 }
 
+// When each message of a steady load is due. A stall thus counts for every message that it delays.
+struct Schedule {
+  SteadyClock::time_point start;
+  int64_t rate = 0;
+
+  SteadyClock::time_point DueTime(int64_t number) const {
+    return start + std::chrono::microseconds(number * 1'000'000 / rate);
+  }
+  int64_t MicrosSinceDue(int64_t number) const {
+    return (SteadyClock::now() - DueTime(number)) / std::chrono::microseconds(1);
+  }
+};
+
+std::string ValuesAt(const std::vector<int64_t>& ranks, std::vector<int64_t> values, int64_t skipped) {
+  values.erase(values.begin(), values.begin() + skipped);
+  std::ranges::sort(values);
+  std::string text;
+  for (const int64_t rank : ranks)
+    text += std::to_string(values.at(static_cast<size_t>(std::ssize(values) * rank / 1'000'000))) + " ";
+  return text;
+}
+
 class Load final {
  public:
   explicit Load(ClientOptions client) : client_(std::move(client)) {}
@@ -68,6 +98,7 @@ class Load final {
     if (command == "send" && producer_) return Send(Millis(NextArgument<int64_t>()));
     if (command == "latency" && producer_) return Latency(Millis(NextArgument<int64_t>()));
     if (command == "read" && consumer_) return Read(NextArgument<size_t>());
+    if (command == "steady" && producer_ && consumer_) return Steady();
     if (command == "producer") {
       StartProducer();
     } else if (command == "consumer") {
@@ -143,6 +174,48 @@ class Load final {
       for (const ReceivedMessage& message : polled.messages) bytes += message.body().size();
     }
     return std::to_string(bytes / message_.body.size());
+  }
+
+  std::string Steady() {
+    const auto rate = NextArgument<int64_t>();
+    const int64_t skipped = rate * NextArgument<int64_t>() / 1000;
+    const int64_t count = skipped + rate * NextArgument<int64_t>() / 1000;
+    std::vector<int64_t> ranks(NextArgument<size_t>());
+    for (int64_t& rank : ranks) rank = NextArgument<int64_t>();
+    Read(queues_.size());  // The producer began with one message for each queue.
+
+    std::vector<int64_t> acks(static_cast<size_t>(count));
+    std::vector<int64_t> deliveries;
+    const Schedule schedule{SteadyClock::now(), rate};
+    std::thread reader([&] { deliveries = AwaitDeliveries(schedule, count); });
+    for (int64_t number = 0; number < count; ++number) {
+      std::this_thread::sleep_until(schedule.DueTime(number));
+      std::memcpy(message_.body.data(), &number, sizeof(number));
+      producer_->SendAsync(message_, {}, [&, number](const Result<SendResult>& result) {
+        RequireSent(result);
+        acks[static_cast<size_t>(number)] = schedule.MicrosSinceDue(number);
+      });
+    }
+    Require(producer_->Flush(kSendTimeout));
+    reader.join();
+    return ValuesAt(ranks, std::move(acks), skipped) + ValuesAt(ranks, std::move(deliveries), skipped);
+  }
+
+  // Returns each message's latency in microseconds.
+  std::vector<int64_t> AwaitDeliveries(const Schedule& schedule, int64_t count) {
+    std::vector<int64_t> latencies(static_cast<size_t>(count), -1);
+    while (count > 0) {
+      const PollResult polled = Take(consumer_->Poll(Millis(1000), kPollMessagesMax));
+      for (const ReceivedMessage& message : polled.messages) {
+        int64_t number = 0;
+        std::memcpy(&number, message.body().data(), sizeof(number));
+        int64_t& latency = latencies.at(static_cast<size_t>(number));
+        if (latency >= 0) continue;  // A duplicate.
+        latency = schedule.MicrosSinceDue(number);
+        --count;
+      }
+    }
+    return latencies;
   }
 
   const ClientOptions client_;

@@ -8,12 +8,15 @@ import json
 import os
 import pathlib
 import signal
+import socket
 import subprocess
+import sys
 import tempfile
 
 import measure
+import report
 import security
-from harness import Process, check, eventually, free_ports, servers, until
+from harness import Process, check, eventually, free_ports, servers, until, wire
 
 COMMAND_LIMIT_S = 90
 # The heap is touched in advance, so that no run pays for its page faults, and the compiler threads never
@@ -26,15 +29,16 @@ BROKER_JVM = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', '-X
 # The client is faster with the throughput collector than with those options or the JVM's defaults.
 CLIENT_JVM = ['-Xms2g', '-Xmx2g', '-XX:+UseParallelGC']
 FLUSH_MS, NEVER_MS = 500, 2**63 - 1  # The default flush intervals of OrbitMQ and Kafka.
+SUSPENSION_MS = 3_600_000  # For timeouts that must outlast one.
 FEW_QUEUES, MANY_QUEUES = 8, 2000
 QUEUE_ROOTS = {'SimpleCQ': 'consumequeue', 'BatchCQ': 'batchconsumequeue'}
 
 
-def call(client, *words):
-    """Runs a command of a load generator, and returns the numbers that it prints."""
+def call(client, *words, seconds=0):
+    """Runs a command of a load generator, which should take `seconds`. Returns the numbers it prints."""
     with contextlib.suppress(BrokenPipeError):  # wait_for() reports the exit code and the last lines.
         print(*words, file=client.stdin, flush=True)
-    return [int(word) for word in client.wait_for(r'^done(.*)', COMMAND_LIMIT_S)[1].split()]
+    return [int(word) for word in client.wait_for(r'^done(.*)', COMMAND_LIMIT_S + seconds)[1].split()]
 
 
 @dataclasses.dataclass
@@ -51,69 +55,148 @@ class Target:
         until(lambda: all(map(os.path.exists, self.queue_directories)), what='all queues have files')
 
 
+def fetch(peers, name):
+    subprocess.run([report.ROOT / 'test/interop/peers.sh', peers, name], check=True, stdout=sys.stderr)
+
+
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(('127.0.0.1', port)) == 0
+
+
 def launch(stack, name, command, work, **options):
     process = servers.launch(name, command, work, **options)
     stack.callback(process.kill)
     return process
 
 
-class Kafka:
-    """A broker and a load generator that keep their compiled code: between measurements, they are only
-    suspended. They end when `stack` is closed."""
+class Suspended:
+    """JVMs that keep their compiled code: between measurements, they are only suspended. They end when
+    `stack` is closed."""
 
-    def __init__(self, stack, peers, work):
-        port = free_ports(2)
-        servers.write_properties(work / 'kafka.properties', {
-            'process.roles': 'broker,controller', 'node.id': 1, 'log.dirs': 'kafka',
-            'listeners': f'PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1}',
-            'controller.listener.names': 'CONTROLLER', 'controller.quorum.voters': f'1@127.0.0.1:{port + 1}',
-            'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 1,
-            'auto.create.topics.enable': 'false', 'log.flush.scheduler.interval.ms': FLUSH_MS,
-            # Flush from the start, and free the disk space of a deleted topic before the next measurement.
-            'log.initial.task.delay.ms': 0, 'log.segment.delete.delay.ms': 50,
-            'broker.session.timeout.ms': 3_600_000,  # Outlasts a suspension.
-        })
-        java = [*JAVA, '-cp', f'{peers}/kafka/*:{peers}/kafka-load']
-        formatter = launch(stack, 'format', [*java, 'kafka.tools.StorageTool', 'format', '-c',
-                                             'kafka.properties', '-t', 'Y29tcGFyZV9rYWZrYS0wMQ'], work)
-        if formatter.wait() != 0:
-            raise RuntimeError(f'cannot format the store of Kafka: {formatter.tail()}')
+    def __init__(self, stack):
+        self._stack, self.processes, self.numbers = stack, [], itertools.count()
+
+    def launch(self, name, command, work, **options):
         # In this script's process group, a suspended process would get SIGHUP when the calling shell exits.
-        self.broker = launch(stack, 'kafka', [*java, *BROKER_JVM, 'kafka.Kafka', 'kafka.properties'], work,
-                             process_group=0)
-        self.client = launch(stack, 'load', [*java, *CLIENT_JVM, 'KafkaLoad', f'127.0.0.1:{port}'], work,
-                             stdin=subprocess.PIPE, process_group=0)
-        self.numbers = itertools.count()
-        with self._running():
-            call(self.client, 'create', 'many', MANY_QUEUES)
+        self.processes.append(launch(self._stack, name, command, work, process_group=0, **options))
+        return self.processes[-1]
 
     @contextlib.contextmanager
-    def _running(self):
+    def running(self):
         self._signal(signal.SIGCONT)
         try:
             yield
         except AssertionError as error:
-            raise RuntimeError(f'{error}\nThe broker printed:\n{self.broker.tail()}') from error
+            raise RuntimeError(f'{error}\nThe broker printed:\n{self.processes[0].tail()}') from error
         finally:
             self._signal(signal.SIGSTOP)
 
+    def compiler_seconds(self):
+        return sum(report.compiler_seconds(measure.cpu_seconds_by_thread(process.pid))
+                   for process in self.processes)
+
     def _signal(self, number):
-        self.broker.signal(number)
-        self.client.signal(number)
+        for process in self.processes:
+            process.signal(number)
+
+
+class Kafka(Suspended):
+    """`replicas` brokers, of which the first is also the controller, and a load generator."""
+
+    def __init__(self, stack, peers, work, replicas=1):
+        super().__init__(stack)
+        self.replicas, self._has_many = replicas, False
+        port = free_ports(replicas + 1)
+        java = [*JAVA, '-cp', f'{peers}/kafka/*:{peers}/kafka-load']
+        for node in range(1, replicas + 1):
+            home, listener = work / f'kafka-{node}', f'PLAINTEXT://127.0.0.1:{port + node}'
+            servers.write_properties(home / 'kafka.properties', {
+                'process.roles': 'broker,controller' if node == 1 else 'broker', 'node.id': node,
+                'listeners': f'{listener},CONTROLLER://127.0.0.1:{port}' if node == 1 else listener,
+                'controller.listener.names': 'CONTROLLER', 'controller.quorum.voters': f'1@127.0.0.1:{port}',
+                'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 1, 'log.dirs': 'kafka',
+                'auto.create.topics.enable': 'false', 'log.flush.scheduler.interval.ms': FLUSH_MS,
+                # Flush from the start, and free the space of a deleted topic before the next measurement.
+                'log.initial.task.delay.ms': 0, 'log.segment.delete.delay.ms': 50,
+                'broker.session.timeout.ms': SUSPENSION_MS,
+            })
+            formatter = launch(stack, 'format', [*java, 'kafka.tools.StorageTool', 'format', '-c',
+                                                 'kafka.properties', '-t', 'Y29tcGFyZV9rYWZrYS0wMQ'], home)
+            if formatter.wait() != 0:
+                raise RuntimeError(f'cannot format the store of Kafka: {formatter.tail()}')
+            self.launch('kafka', [*java, *BROKER_JVM, 'kafka.Kafka', 'kafka.properties'], home)
+        self.client = self.launch('load', [*java, *CLIENT_JVM, 'KafkaLoad', f'127.0.0.1:{port + 1}'], work,
+                                  stdin=subprocess.PIPE)
+        with self.running():
+            for node in range(1, replicas + 1):
+                until(lambda: is_listening(port + node), COMMAND_LIMIT_S, f'broker {node} of Kafka listens')
 
     @contextlib.contextmanager
-    def target(self, queues, flush_ms):
+    def target(self, queues, options):
+        """`options` are those of the topic."""
         reused = queues == MANY_QUEUES
         topic = 'many' if reused else f'load{next(self.numbers)}'
-        with self._running():
-            if not reused:
-                call(self.client, 'create', topic, queues)
-            call(self.client, 'flush', topic, flush_ms)
-            yield Target(topic, self.client, self.broker)
+        with self.running():
+            if not (reused and self._has_many):
+                call(self.client, 'create', topic, queues, self.replicas)
+            self._has_many |= reused
+            for option in options.items():
+                call(self.client, 'set', topic, *option)
+            yield Target(topic, self.client, self.processes[0])
             if reused:
-                call(self.client, 'flush', topic, NEVER_MS)  # Or the next measurement would pay for it.
+                # Or the next measurement would pay for it.
+                call(self.client, 'set', topic, 'flush.ms', NEVER_MS)
             else:
                 call(self.client, 'delete', topic)
+
+
+class ApacheGroup(Suspended):
+    """A master and two slaves of Apache RocketMQ. Their roles are static, so no suspension changes them."""
+
+    def __init__(self, stack, build, peers, work, flush):
+        super().__init__(stack)
+        self.build, self.work = build, work / f'apache-{flush}'
+        self.namesrv = launch(stack, 'namesrv', [build / 'bin/mqnamesrv', '--set',
+                                                 'bindAddress=127.0.0.1,listenPort=0,kvConfigPath=kv.json'],
+                              self.work).await_namesrv()
+        ports = [free_ports(4) + 2 for _ in range(3)]
+        for number, port in enumerate(ports):
+            servers.write_properties(self.work / str(number) / 'broker.conf', {
+                'brokerName': 'broker-a', 'brokerId': number, 'listenPort': port, 'haListenPort': port + 1,
+                'bindAddress': '127.0.0.1', 'brokerIP1': '127.0.0.1', 'brokerIP2': '127.0.0.1',
+                'namesrvAddr': self.namesrv, 'storePathRootDir': 'store', 'flushDiskType': flush,
+                'brokerRole': 'SLAVE' if number else 'SYNC_MASTER', 'totalReplicas': 3, 'inSyncReplicas': 3,
+                'haHousekeepingInterval': SUSPENSION_MS,
+                # Otherwise it rejects a send that has waited for 200 ms, instead of answering it late.
+                'brokerFastFailureEnable': 'false',
+            })
+            # The heap is as large as Kafka's.
+            self.launch('broker', [*JAVA, *servers.APACHE_START_SCRIPT_JVM, '-Xms1g', '-Xmx1g',
+                                   *servers.EXPORTS, '-cp', f'{peers}/java-5.5.0/*',
+                                   'org.apache.rocketmq.broker.BrokerStartup', '-c', 'broker.conf'],
+                        self.work / str(number)).await_boot()  # A slave asks for its master at startup.
+        self.master = f'127.0.0.1:{ports[0]}'
+        self._signal(signal.SIGSTOP)
+
+    def _replicates(self):
+        with wire.Connection(self.master) as master:
+            return wire.send(master, 'probe', b'probe', {'WAIT': 'true'}).code == 0
+
+    @contextlib.contextmanager
+    def target(self, queues):
+        topic = f'load{next(self.numbers)}'
+
+        def admin(*arguments):
+            return security.run(self.build, 'mqadmin', *arguments, '-n', self.namesrv, '-t', topic)
+
+        with self.running(), contextlib.ExitStack() as stack:
+            admin('updateTopic', '-b', self.master, '-r', str(queues), '-w', str(queues))
+            eventually(lambda: admin('topicRoute'), (RuntimeError,))
+            until(self._replicates, COMMAND_LIMIT_S, 'both slaves acknowledge')
+            client = launch(stack, 'load', [self.build / 'bin/sdk_load', self.namesrv], self.work,
+                            stdin=subprocess.PIPE)
+            yield Target(topic, client, self.processes[0])
 
 
 def topic_command(queues):
@@ -134,14 +217,18 @@ def single_broker(build, parent, queues, queue_type):
 
 
 @contextlib.contextmanager
-def production_group(build, parent, queues):
-    """Yields a Target on three new replicas with the durability and security of `mqadmin initCluster`."""
+def production_group(build, parent, queues, flush='SYNC_FLUSH', secured=True):
+    """Yields a Target on three new replicas. The defaults are those of `mqadmin initCluster`."""
     with tempfile.TemporaryDirectory(dir=parent) as work, contextlib.ExitStack() as stack:
         secrets = pathlib.Path(work, 'secrets')
-        security.run(build, 'mqadmin', 'initSecurity', '--dir', secrets, '--no-context')
+        server_options, admin_options, client_options = [], [], []
+        if secured:
+            security.run(build, 'mqadmin', 'initSecurity', '--dir', secrets, '--no-context')
+            server_options, client_options = ['-c', secrets / 'server.conf'], [secrets / 'ca.pem']
+            admin_options = ['--credentials', secrets / 'admin.credentials', '--tls-ca', secrets / 'ca.pem']
 
         def start(name, program, settings):
-            return launch(stack, name, [build / 'bin' / program, '-c', secrets / 'server.conf', '--set',
+            return launch(stack, name, [build / 'bin' / program, *server_options, '--set',
                                         f'bindAddress=127.0.0.1,{settings}'], work)
 
         controller = f'127.0.0.1:{free_ports(1)}'
@@ -154,10 +241,9 @@ def production_group(build, parent, queues):
             broker = start(name, 'mqbroker',
                            f'brokerName=broker-a,brokerIP1=127.0.0.1,listenPort={free_ports(4) + 2},'
                            f'namesrvAddr={namesrv},enableControllerMode=true,controllerAddr={controller},'
-                           f'minInSyncReplicas=2,flushDiskType=SYNC_FLUSH,storePathRootDir={name}')
+                           f'minInSyncReplicas=2,flushDiskType={flush},storePathRootDir={name}')
             brokers[broker.await_broker()] = broker
-        access = ['-n', namesrv, '--credentials', secrets / 'admin.credentials',
-                  '--tls-ca', secrets / 'ca.pem']
+        access = ['-n', namesrv, *admin_options]
 
         def admin(*arguments):
             return eventually(lambda: security.run(build, 'mqadmin', *arguments, *access), (RuntimeError,))
@@ -169,11 +255,12 @@ def production_group(build, parent, queues):
             return group['masterAddress'], group['syncStateSetEpoch']
 
         master, epoch = eventually(roles)
-        user = security.USER['ORBITMQ_ACCESS_KEY']
-        admin('createUser', '-c', 'DefaultCluster', '-u', user, '-p', security.USER['ORBITMQ_SECRET_KEY'])
         admin(*topic_command(queues))
-        admin('grant', '-u', user, '--producer', '--consumer', '-t', 'load', '-g', 'reader*')
-        client = launch(stack, 'load', [build / 'bin/sdk_load', namesrv, secrets / 'ca.pem'], work,
-                        stdin=subprocess.PIPE, env={**os.environ, **security.USER})
+        if secured:
+            user, key = security.USER['ORBITMQ_ACCESS_KEY'], security.USER['ORBITMQ_SECRET_KEY']
+            admin('createUser', '-c', 'DefaultCluster', '-u', user, '-p', key)
+            admin('grant', '-u', user, '--producer', '--consumer', '-t', 'load', '-g', 'reader*')
+        client = launch(stack, 'load', [build / 'bin/sdk_load', namesrv, *client_options], work,
+                        stdin=subprocess.PIPE, env={**os.environ, **(security.USER if secured else {})})
         yield Target('load', client, brokers[master])
         check(roles() == (master, epoch), 'the load changed the master or the in-sync replicas')

@@ -21,6 +21,13 @@ EXPORTS = [
 JVM = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData', '-Xshare:auto',
        # These flags speed up JVM startup.
        '-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificationRemote', '-XX:MetaspaceSize=128m']
+# For benchmarks: the options of Apache's start script, with a heap sized for a small machine.
+APACHE_START_SCRIPT_JVM = [
+    '-server', '-Xms2g', '-Xmx2g', '-XX:MaxDirectMemorySize=4g', '-XX:+UseG1GC', '-XX:G1HeapRegionSize=16m',
+    '-XX:G1ReservePercent=25', '-XX:InitiatingHeapOccupancyPercent=30', '-XX:SoftRefLRUPolicyMSPerMB=0',
+    '-XX:-OmitStackTraceInFastThrow', '-Drocketmq.home.dir=.', '-Duser.home=.',
+    '-Drocketmq.log.root.level=WARN',
+]
 # Apache's broker writes op messages in batches, 3 s late, and keeps checking those transactions meanwhile. If
 # that interval passes without a transaction, one of its threads spins forever. These settings avoid both.
 UNBATCHED_OP_MESSAGES = {'transactionOpMsgMaxSize': 1, 'transactionOpBatchInterval': 86_400_000}

@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Downloads and builds the Apache servers and clients that the interop and golden tests run. Skips everything
 # that is up to date.
-#   peers.sh [DIRECTORY]       default: $ORBITMQ_PEERS, or build/peers in the repository
-#   peers.sh DIRECTORY kafka   only kafka/ and kafka-load/, which bench/compare_kafka runs and no test needs
+#   peers.sh [DIRECTORY]        default: $ORBITMQ_PEERS, or build/peers in the repository
+#   peers.sh DIRECTORY kafka    only kafka/ and kafka-load/, which bench/compare_kafka runs and no test needs
+#   peers.sh DIRECTORY apache   only java-5.5.0/
 # Requires JDK 17, Maven, Go >= 1.24, pip and Node.js >= 18 with npm, and access to Maven Central, the Go
 # module proxy, PyPI and the npm registry. Creates java-5.5.0/, java-4.9.7/, server-4.9.7/, proxy/ and grpc/
 # (official jars), java-peer/ (classes built from java/src), loopback.so, go-peer, python/
@@ -76,8 +77,11 @@ jars() {
   stamped "$name"
 }
 
-if [ $# -gt 1 ]; then
-  [ "$2" = kafka ] || fail "the second argument must be kafka, not $2"
+if [ "${2:-}" = apache ]; then
+  jars java-5.5.0 java 5.5.0 -P servers
+  exit
+elif [ $# -gt 1 ]; then
+  [ "$2" = kafka ] || fail "the second argument must be kafka or apache, not $2"
   jars kafka ../../bench/kafka 4.4.0 -Dkafka.version=4.4.0
   if ! stamp kafka-load "$here/../../bench/kafka/KafkaLoad.java"; then
     javac -proc:none --release 17 -cp "$target/kafka/*" -d "$target/kafka-load" \
