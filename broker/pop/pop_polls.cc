@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/config/limits.h"
+#include "common/base/check.h"
 #include "common/base/strings.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
@@ -307,6 +308,8 @@ void PopPolls::Unpark(uint64_t id) {
   throttled_.erase(id);
   disk_turns_.Remove(poll.group, {node.mapped().disk_ticket, id});
   skipped_.erase({node.mapped().skipped_at, id});
+  ORBITMQ_DCHECK(std::max({deadlines_.size(), throttled_.size(), skipped_.size()}) <= parked_polls_.size(),
+                 "the indexes list only parked polls, and each of them once");
   const auto ids = by_subscription_.find(SubscriptionOfPoll(poll));
   ids->second.erase(id);
   if (!ids->second.empty()) return;

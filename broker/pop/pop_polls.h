@@ -51,6 +51,10 @@ class PopArrivals final {
 // ParkedRequests, because a pop waits on several topics and on acks, and a message should wake only one pop
 // per group.
 //
+// A parked poll can wait for five things, each with an index into parked_polls_: a message
+// (by_subscription_), its timeout (deadlines_), room in its consumer's window (throttled_), the end of the
+// head start of another notification (skipped_), and the disk (disk_turns_).
+//
 // Threads: the pop service's executor.
 // Invariants:
 //   1. Messages are sent only after the journal has recorded them as in flight.

@@ -386,56 +386,57 @@ void PopService::RejectJobs(const Status& error) {
 }
 
 void PopService::RunJob(Job job) {
-  const auto* lease = std::get_if<PopLeaseUpdate>(&job.operation);
-  if (lease != nullptr && lease->action == proto::LeaseAction::kStopPolls) {
-    term_->polls.CompleteAllFor(*lease, *job.request.peer());
-    return ReplyOk(job.request);
-  }
-  // A heartbeat writes nothing, so it also works while the disk is full.
-  if (lease != nullptr && lease->action == proto::LeaseAction::kExtend) {
-    UpdateLease(term_->tracker, *lease, deps_.env.clock().Monotonic());
-    return ReplyOk(job.request);
-  }
-  if (const Status& writable = term_->journal.status(); !writable.ok()) {
+  // Leases decide for themselves, because some of their actions write nothing.
+  const Status& writable = term_->journal.status();
+  if (!writable.ok() && !std::holds_alternative<PopLeaseUpdate>(job.operation))
     return ReplyPopUnavailable(job.request, writable);
-  }
-  if (auto* poll = std::get_if<PopPoll>(&job.operation))
-    return term_->polls.Serve(std::move(job.request), std::move(*poll));
-  if (const auto* renewal = std::get_if<PopRenewal>(&job.operation))
-    return Renew(std::move(job.request), *renewal);
-  if (const auto* query = std::get_if<proto::GetInFlightRequestHeader>(&job.operation)) {
-    return ListDeliveries({deps_, *store_, step_task_}, term_->tracker, *query, std::move(job.request));
-  }
-  if (const auto* release = std::get_if<PopRelease>(&job.operation)) {
-    std::string body =
-        proto::EncodeBody(ReleaseDeliveries(term_->tracker, *release, deps_.env.clock().Monotonic()));
-    return term_->journal.WhenReplicated(
-        [request = std::move(job.request), body = std::move(body)](const Status& written) mutable {
-          if (written.ok()) {
-            ReplyBody(request, std::move(body));
-          } else {
-            ReplyPopUnavailable(request, written);
-          }
-        });
-  }
-  if (lease != nullptr) {
-    // A parked pop would take the released messages again.
-    if (lease->action == proto::LeaseAction::kRelease)
-      term_->polls.CompleteAllFor(*lease, *job.request.peer());
-    UpdateLease(term_->tracker, *lease, deps_.env.clock().Monotonic());
-  } else if (const auto* changes = std::get_if<LiteChanges>(&job.operation)) {
-    if (!ApplyOrReply(job.request, *changes)) return;
-  } else if (!Ack(std::get<PopAcks>(job.operation))) {
-    return deferred_acks_.push_back(std::move(job));
-  }
-  // A request that changed nothing must also wait: it may duplicate one that has not been written yet.
-  term_->journal.WhenReplicated([request = std::move(job.request)](const Status& written) mutable {
-    if (written.ok()) {
-      ReplyOk(request);
-    } else {
-      ReplyPopUnavailable(request, written);
-    }
-  });
+  std::visit([&](auto& operation) { Run(operation, job); }, job.operation);
+}
+
+void PopService::Run(PopPoll& poll, Job& job) { term_->polls.Serve(std::move(job.request), std::move(poll)); }
+
+void PopService::Run(PopAcks& acks, Job& job) {
+  if (!Ack(acks)) return deferred_acks_.push_back(std::move(job));
+  ReplyWhenReplicated(std::move(job.request));
+}
+
+void PopService::Run(const PopRenewal& renewal, Job& job) { Renew(std::move(job.request), renewal); }
+
+void PopService::Run(const PopRelease& release, Job& job) {
+  const auto released = ReleaseDeliveries(term_->tracker, release, deps_.env.clock().Monotonic());
+  ReplyWhenReplicated(std::move(job.request), proto::EncodeBody(released));
+}
+
+void PopService::Run(const PopLeaseUpdate& lease, Job& job) {
+  using enum proto::LeaseAction;
+  // A heartbeat and a stop also work while the disk is full.
+  const bool writes = lease.action != kExtend && lease.action != kStopPolls;
+  if (const Status& writable = term_->journal.status(); writes && !writable.ok())
+    return ReplyPopUnavailable(job.request, writable);
+  // A parked pop would take released messages again.
+  if (lease.action == kStopPolls || lease.action == kRelease)
+    term_->polls.CompleteAllFor(lease, *job.request.peer());
+  if (lease.action != kStopPolls) UpdateLease(term_->tracker, lease, deps_.env.clock().Monotonic());
+  if (!writes) return ReplyOk(job.request);
+  ReplyWhenReplicated(std::move(job.request));
+}
+
+void PopService::Run(const LiteChanges& changes, Job& job) {
+  if (ApplyOrReply(job.request, changes)) ReplyWhenReplicated(std::move(job.request));
+}
+
+void PopService::Run(const proto::GetInFlightRequestHeader& query, Job& job) {
+  ListDeliveries({deps_, *store_, step_task_}, term_->tracker, query, std::move(job.request));
+}
+
+// A request that changed nothing must also wait: it may duplicate one that has not been written yet.
+void PopService::ReplyWhenReplicated(net::ServerRequest request, std::string body) {
+  term_->journal.WhenReplicated(
+      [request = std::move(request), body = std::move(body)](const Status& written) mutable {
+        if (!written.ok()) return ReplyPopUnavailable(request, written);
+        if (body.empty()) return ReplyOk(request);
+        ReplyBody(request, std::move(body));
+      });
 }
 
 bool PopService::ApplyOrReply(net::ServerRequest& request, const LiteChanges& changes) {

@@ -83,6 +83,15 @@ class PopService final : public MasterService {
   MonoTime EndTerm();
   Status Recover(Term& term);
   void RunJob(Job job);
+  // One for each PopOperation. The first argument is part of `job`.
+  void Run(PopPoll& poll, Job& job);
+  void Run(PopAcks& acks, Job& job);
+  void Run(const PopRenewal& renewal, Job& job);
+  void Run(const PopRelease& release, Job& job);
+  void Run(const PopLeaseUpdate& lease, Job& job);
+  void Run(const LiteChanges& changes, Job& job);
+  void Run(const proto::GetInFlightRequestHeader& query, Job& job);
+  void ReplyWhenReplicated(net::ServerRequest request, std::string body = {});
   bool ApplyOrReply(net::ServerRequest& request, const LiteChanges& changes);
   bool Ack(PopAcks& acks);
   void Renew(net::ServerRequest request, const PopRenewal& renewal);
