@@ -77,6 +77,7 @@ orbitmq_module(NAME broker
     failover/readiness.cc
     failover/replica_context.cc
     failover/role_machine.cc
+    failover/self_healing.cc
     failover/split_brain_detector.cc
     failover/static_role.cc
     message/admission.cc
@@ -91,7 +92,7 @@ orbitmq_module(NAME broker
     metadata/consumer_offsets.cc
     metadata/derived_topics.cc
     metadata/group_table.cc
-    metadata/offset_encoding.cc
+    metadata/offset_copies.cc
     metadata/offset_fences.cc
     metadata/offset_removal.cc
     metadata/offset_table.cc

@@ -341,6 +341,7 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   net::WarnIfOpenToNetwork(log, options.access, options.bind_address);
   net::WarnOfExposedSecrets(*env, {options.access, options.tls, options.config_file});
   const Duration registration_timeout = StartupRegistrationTimeout(options);
+  options.request_exit = process::RaiseStopSignal;  // The failed store then makes the shutdown fail.
   auto broker = Broker::Start(*env, std::move(options), std::move(overrides));
   if (!broker.ok()) return Fail(log, broker.status());
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are

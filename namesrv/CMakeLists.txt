@@ -11,6 +11,7 @@ orbitmq_module(NAME controller
     controller/level_guard.cc
     controller/raft_engine.cc
     controller/raft_types.cc
+    controller/slow_disk_detector.cc
     controller/supervisor.cc
     controller/table_authority.cc
     controller/table_records.cc

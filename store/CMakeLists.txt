@@ -53,6 +53,10 @@ orbitmq_module(NAME store
     read/log_view.cc
     read/read_failure_monitor.cc
     read/store_reader.cc
+    repair/queue_rebuild.cc
+    repair/record_walk.cc
+    repair/repair_history.cc
+    repair/repairer.cc
     write/append_queue.cc
     write/commit_waiters.cc
     write/dispatcher.cc

@@ -118,6 +118,7 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
       options_(std::move(options)),
       executors_(env, options_.flush_mode),
       write_state_(env.log(), [this] { return retention_.DescribeSpace(); }),
+      repair_history_(env, *executors_.disk, options_.root),
       commit_log_(env.files(), env.log(), options_),
       queues_(env.files(), env.log(), commit_log_, options_),
       index_(env.files(), env.clock(), env.log(), options_),
@@ -136,16 +137,20 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                      [this](const QueueKey& queue, QueueOffset at) { return reader_.StoreTimeAt(queue, at); },
                      [this] { return retention_.Usage(); }, [this] { return write_path_.role(); }, options_}),
       retention_({env.files(), env.clock(), env.log(), *executors_.disk, *executors_.dispatch, commit_log_,
-                  queues_, index_, topic_expiry_, catalogs_, checkpointer_, write_state_, options_,
+                  queues_, index_, topic_expiry_, catalogs_, checkpointer_, write_state_, repairer_, options_,
                   [this] { write_path_.Signal(); }, [this] { return write_path_.role(); },
                   [this] { return reader_.has_failure(); }},
                  std::move(retention_rules)),
-      reader_({env.clock(), env.log(), *executors_.disk, commit_log_, queues_, index_, options_}),
+      reader_({env.clock(), env.log(), *executors_.disk, commit_log_, queues_, index_, options_,
+               [this](const QueueKey& queue, QueueOffset at) { repairer_.OnUnreadable(queue, at); }}),
       tiers_({env, *executors_.disk, *this, commit_log_, queues_, reader_, catalogs_, options_}),
       replication_({env, executors_, commit_log_, write_path_, dispatcher_, queues_, topics_, catalogs_,
                     checkpointer_, crc_ranges_, retention_, write_state_, options_}),
       checkpointer_({env.files(), env.clock(), env.log(), *executors_.dispatch, *executors_.disk, commit_log_,
                      queues_, index_, dispatcher_, write_path_.flusher(), write_state_, options_}),
+      repairer_({env, *executors_.disk, *executors_.dispatch, commit_log_, queues_, dispatcher_, reader_,
+                 repair_history_, write_state_, options_, [this] { return replication_.generation(); },
+                 [this](std::string_view topic) { return topics_.EmptiedAt(topic); }}),
       close_task_(*executors_.disk, [this] { return CloseStep(); }) {}
 
 ArrivalListener DiskStore::WithCatalogs(ArrivalListener listener) {
@@ -215,9 +220,11 @@ Status DiskStore::Start() {
     return {StatusCode::kFailedPrecondition,
             "a restore into this directory was interrupted; run mqstore restore again"};
   }
+  repair_history_.Load();
+  const WallTime failed_at = repair_history_.summaries()[static_cast<size_t>(RepairKind::kRestart)].last_time;
   TopicCleaner::Tombstones& tombstones = topics_.tombstones();
   Recovery recovery({env_.files(), env_.clock(), env_.log(), options_, commit_log_, queues_, index_,
-                     tombstones.deleted, tombstones.purged, builder_, env_.identity().boot_id});
+                     tombstones.deleted, tombstones.purged, builder_, env_.identity().boot_id, failed_at});
   auto outcome = recovery.Run();
   if (!outcome.ok()) return outcome.status();
   if (Status s = retention_.Load(); !s.ok()) return s;
@@ -248,6 +255,7 @@ Status DiskStore::Start() {
     write_path_.PrepareSpareSegment();
     retention_.Start();
     checkpointer_.Start();
+    repairer_.Start();
   });
   // Checkpoint the recovered state so that the next startup does not repeat the scan.
   checkpointer_.Write([](const Result<Done>&) {});
@@ -273,6 +281,11 @@ std::vector<QueueUnit> DiskStore::ReadUnits(const QueueKey& queue, QueueOffset f
   if (units.empty() && from < end)
     (void)reader_.Read({queue, from, {.messages_max = 1}, nullptr, StoreReader::ReadMode::kDisk});
   return units;
+}
+
+Status DiskStore::readable() const {
+  const Status failure = reader_.lasting_failure();
+  return failure.ok() ? repairer_.log_health() : failure;
 }
 
 QueueOffset DiskStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) {

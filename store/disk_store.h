@@ -11,6 +11,7 @@
 #include "store/lifecycle/recovery.h"
 #include "store/lifecycle/retention.h"
 #include "store/read/store_reader.h"
+#include "store/repair/repairer.h"
 #include "store/replication.h"
 
 namespace orbitmq::store {
@@ -59,7 +60,8 @@ class DiskStore final : public MessageStore {
   LogCoverage coverage() const override { return retention_.coverage(); }
   const RecoveryReport& recovery() const override { return recovery_; }
   ReplicatedLog& replication() override { return replication_; }
-  Status readable() const override { return reader_.lasting_failure(); }
+  SelfRepair& self_repair() override { return repairer_; }
+  Status readable() const override;
   Status writable() const override { return write_state_.Check(); }
   Stats stats() const override;
   const Histogram& StageTimes(AppendStage stage) const override { return write_path_.StageTimes(stage); }
@@ -89,6 +91,7 @@ class DiskStore final : public MessageStore {
   StoreExecutors executors_;
 
   WriteState write_state_;
+  RepairHistory repair_history_;
   CommitLog commit_log_;
   QueueTable queues_;
   KeyIndex index_;
@@ -103,6 +106,7 @@ class DiskStore final : public MessageStore {
   TieredStore tiers_;
   Replication replication_;
   Checkpointer checkpointer_;
+  Repairer repairer_;
   RecoveryReport recovery_;
   CrcRanges crc_ranges_;  // Owned by Start, then by the disk executor.
 

@@ -2,6 +2,7 @@
 #include "store/replication.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
@@ -93,13 +94,19 @@ Result<LogOffset> Replication::FindRecordBeforeEnd(int64_t distance) {
   const LogOffset limit = std::min(segment->end(), end);
   auto bytes = segment->Pin(segment->begin(), static_cast<size_t>(limit - segment->begin()));
   if (!bytes.ok()) return bytes.status();
-  LogOffset at = segment->begin();
-  for (;;) {
-    const auto peek = PeekRecord(bytes->view().substr(static_cast<size_t>(at - segment->begin())));
-    // Stop at corruption: an earlier record is just as usable.
-    if (!peek.ok() || peek->total_bytes <= 0 || at + peek->total_bytes > wanted) return at;
-    at += peek->total_bytes;
+  const auto bytes_at = [&](LogOffset at) {
+    return bytes->view().substr(static_cast<size_t>(at - segment->begin()));
+  };
+  LogOffset last = segment->begin();
+  for (LogOffset at = last; at <= wanted;) {
+    const auto peek = PeekRecord(bytes_at(at));
+    if (!peek.ok() || peek->total_bytes <= 0 || !(peek->IsMessage() || peek->IsFiller())) break;
+    if (peek->IsFiller()) return at;
+    last = std::exchange(at, at + peek->total_bytes);
   }
+  // An earlier record is just as usable as a corrupt one, which would differ from the leader's.
+  const auto record = DecodeMessage(bytes_at(last), BodyCheck::kTrust);
+  return record.ok() && record->log_offset == last ? last : FindRecordBeforeEnd(end - last + 1);
 }
 
 void Replication::Truncate(LogOffset to, LogOffset last_record, Completion<Done> done) {

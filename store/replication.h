@@ -55,6 +55,7 @@ class Replication final : public ReplicatedLog {
   void SetAckPolicy(const AckPolicy& policy) override { deps_.writes.acks().SetAckPolicy(policy); }
   ExpiredQueues ListExpiredQueues(LogOffset below, std::string_view after_topic, size_t count) const override;
   void AppendReplica(ReplicaChunk chunk, Completion<LogOffset> done) override;
+  void SetLeaderRetention(const LeaderRetention& leader) override { deps_.retention.SetLeader(leader); }
   LogOffset ackable() const override;
   Result<LogOffset> FindRecordBeforeEnd(int64_t distance) override;
   void Truncate(LogOffset to, LogOffset last_record, Completion<Done> done) override;

@@ -21,6 +21,7 @@
 #include "remoting/rpc/unsaved_config_reply.h"
 #include "remoting/stubs/stub_call.h"
 #include "store/api/archive.h"
+#include "store/api/self_repair.h"
 #include "store/api/store_files.h"
 #include "store/log/tail_backup.h"
 
@@ -359,6 +360,14 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
   table["storeWriteRejectionReason"] = ReasonName(writable.reason());
   if (const Status readable = deps_.store.readable(); !readable.ok())
     table["storeReadFailure"] = readable.text();
+  const store::RepairSummaries repairs = deps_.store.self_repair().summaries();
+  for (size_t i = 0; i < repairs.size(); ++i) {
+    const auto age =
+        std::chrono::duration_cast<std::chrono::minutes>(deps_.env.clock().Wall() - repairs[i].last_time);
+    if (repairs[i].count == 0 || age > std::chrono::hours(24)) continue;
+    table[StrCat("recentRepair_", store::kRepairKindNames[i])] =
+        StrCat(repairs[i].last_detail, " (", age.count(), " min ago; ", repairs[i].count, " in total)");
+  }
   const store::RecoveryReport& recovery = deps_.store.recovery();
   table["recoveryExit"] = recovery.clean_shutdown ? "clean" : "crash";
   table["recoveryEndsFrom"] =

@@ -12,6 +12,7 @@
 #include "remoting/access/secrets_report.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/format_levels.h"
+#include "store/api/self_repair.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -221,6 +222,11 @@ void BrokerMetrics::AddCommitLog(Exposition& scrape) {
   add_metric("rocketmq_store_failed", Type::kGauge,
              "1 if a flush has failed and the broker must be restarted; otherwise 0.",
              int64_t{!writable.ok() && writable.fatal()});
+  scrape.Family("rocketmq_store_repairs_total", Type::kCounter,
+                "Total number of automatic repairs of this replica, by kind. It survives a restart.");
+  const store::RepairSummaries repairs = deps_.store.self_repair().summaries();
+  for (size_t i = 0; i < repairs.size(); ++i)
+    scrape.Sample(Labels({{"kind", std::string(store::kRepairKindNames[i])}}), repairs[i].count);
   const store::MessageStore::Stats stats = deps_.store.stats();
   add_metric("rocketmq_store_append_queue_bytes", Type::kGauge,
              "Bytes queued for appending to the commit log.", stats.append_queue_bytes);

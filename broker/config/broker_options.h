@@ -199,6 +199,9 @@ struct BrokerOptions {
   int64_t tiered_store_cache_bytes = int64_t{256} << 20;
   // Not an option. If set, it replaces the S3 client, which does not use Env's network.
   std::function<Result<std::unique_ptr<ObjectStore>>(Env& env)> open_bucket;
+  // Not an option. Asks the program to shut the broker down and exit, so that its supervisor restarts it.
+  // Called at most once, on an executor that must not block.
+  std::function<void()> request_exit;
   std::string delete_when = "04";
   int32_t disk_max_used_space_ratio = 75;
   int32_t disk_space_clean_forcibly_ratio = 85;

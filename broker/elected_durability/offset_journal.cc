@@ -67,8 +67,8 @@ Status OffsetJournal::ReplayRecord(LogOffset at) {
   for (const auto& [key, queues] : table->offset_table) {
     if (const auto [topic, group] = SplitKey(key); topic.empty()) deps_.offsets.RemoveGroup(group);
   }
-  deps_.offsets.Import(*table,
-                       [&](std::string_view topic) { return deps_.store.DeletedSince(topic, record->view); });
+  deps_.offsets.copies().Import(
+      *table, [&](std::string_view topic) { return deps_.store.DeletedSince(topic, record->view); });
   return {};
 }
 
@@ -79,6 +79,7 @@ void OffsetJournal::Begin() {
     active_ = true;
   }
   previous_end_ = deps_.store.Range(OffsetsQueue()).value_or(store::OffsetRange{}).max.value;
+  written_fences_until_ms_ = 0;
   Tick();
 }
 
@@ -131,25 +132,55 @@ void OffsetJournal::Tick() {
   }
 }
 
+std::vector<OffsetCopies::Copy> OffsetJournal::TakeQueueFences() {
+  const OffsetFences& fences = deps_.offsets.fences();
+  const int64_t until_ms = fences.queue_fences_until_ms();
+  if (std::exchange(written_fences_until_ms_, until_ms) == until_ms) return {};
+  const auto queues = fences.queue_fences();
+  if (!queues) return {};
+  std::vector<OffsetCopies::Copy> records(1);
+  records.back().queue_fence_table.emplace();
+  size_t bytes = 0;
+  for (const auto& [topic, ends] : queues->ends) {
+    for (const auto& [queue_id, end] : ends) {
+      if (bytes >= kOffsetRecordBytes) {
+        records.emplace_back().queue_fence_table.emplace();
+        bytes = 0;
+      }
+      auto& table = *records.back().queue_fence_table;
+      bytes += kBytesPerOffset + (table.contains(topic) ? 0 : 2 * topic.size());
+      table[topic][queue_id] = end;
+    }
+  }
+  records.back().queue_fences_until = queues->until_ms;
+  return records;
+}
+
 void OffsetJournal::Write() {
   ChangedQueues changed;
   Waiters waiters;
+  bool active = false;
   {
     const MutexLock lock(mutex_);
     changed.swap(changed_);
     waiters.swap(waiters_);
+    active = active_;
   }
-  if (changed.empty() && waiters.empty()) return;
-  std::vector<proto::ConsumerOffsetSerializeWrapper> records(1);
+  std::vector<OffsetCopies::Copy> records;
+  if (active) records = TakeQueueFences();
+  const bool is_barrier = changed.empty() && records.empty();
+  if (is_barrier && waiters.empty()) return;
+  const size_t first = records.size();
+  records.emplace_back();
   size_t bytes = 0;
   for (const auto& [key, queues] : changed) {
     const auto [topic, group] = SplitKey(key);
-    if (topic.empty()) records.front().offset_table[key] = {};
+    if (topic.empty()) records[first].offset_table[key] = {};
     for (const QueueId queue_id : queues) {
       if (bytes >= kOffsetRecordBytes) records.emplace_back();
       bytes = (bytes >= kOffsetRecordBytes ? 0 : bytes) + kBytesPerOffset;
       if (!records.back().offset_table.contains(key)) bytes += 2 * key.size();
-      deps_.offsets.Export({group, topic, queue_id}, records.back());
+      deps_.offsets.copies().Export({group, topic, queue_id}, records.back());
     }
   }
   // The waiters get the worst result of all records.
@@ -163,7 +194,7 @@ void OffsetJournal::Write() {
       PendingWrite{records.size(), store::AppendReceipt{}, std::move(changed), std::move(waiters)});
   ++writes_in_flight_;
   for (const auto& record : records) {
-    Append(writing->changed.empty() ? kBarrierQueue : kOffsetsQueue, proto::EncodeBody(record),
+    Append(is_barrier ? kBarrierQueue : kOffsetsQueue, proto::EncodeBody(record),
            lifetime_.GuardOn(deps_.loop, [this, writing](const Result<store::AppendReceipt>& receipt) {
              if (!receipt.ok()) writing->worst = receipt;
              if (--writing->left > 0) return;
@@ -196,6 +227,7 @@ void OffsetJournal::OnWritten(const Result<store::AppendReceipt>& receipt, Chang
       // A record that can never be written must not fail all later barriers.
       if (receipt.status().code() != StatusCode::kInvalidArgument) {
         for (auto& [key, queues] : changed) changed_[key].merge(queues);
+        written_fences_until_ms_ = 0;
       }
       const bool full = receipt.status().code() == StatusCode::kResourceExhausted;
       outcome =

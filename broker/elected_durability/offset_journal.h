@@ -53,6 +53,8 @@ class OffsetJournal final {
   using Waiters = std::vector<Completion<Done>>;
   void MarkChanged(const OffsetKey& key);
   void Tick();
+  // The records for the fences of queues, if they are new to the journal.
+  std::vector<OffsetCopies::Copy> TakeQueueFences();
   void Write();
   void Append(QueueId queue, std::string_view body, store::AppendCompletion done);
   void OnWritten(const Result<store::AppendReceipt>& receipt, ChangedQueues changed, Waiters waiters);
@@ -65,6 +67,7 @@ class OffsetJournal final {
   Waiters waiters_ ORBITMQ_GUARDED_BY(mutex_);
   int writes_in_flight_ = 0;
   int64_t previous_end_ = 0;  // The end of the journal at the previous tick.
+  int64_t written_fences_until_ms_ = 0;
   Timer tick_;
   Lifetime lifetime_;
   CoalescedTask step_task_;

@@ -268,6 +268,9 @@ void ControllerLink::UpdateView(const proto::Command& reply) {
   view.had_three_in_sync = view_.had_three_in_sync || header->had_three_in_sync.value_or(false) ||
                            proto::HasThreeReplicas(view.in_sync.sync_state_set);
   view.apache_controllers = apache_controllers_;
+  view.slow_replica = header->slow_broker_id.value_or(0);
+  view.master_log_begin = {header->master_log_begin.value_or(0)};
+  view.master_archived_end = {header->master_archived_end.value_or(0)};
   const auto version_of = [](const ControllerView& of) {
     return std::tuple(of.epoch, of.in_sync.sync_state_set_epoch);
   };

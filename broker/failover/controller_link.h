@@ -34,6 +34,9 @@ struct ControllerView {
   // it covers only what this process has seen.
   bool had_three_in_sync = false;
   bool apache_controllers = false;
+  BrokerId slow_replica = 0;  // Its disk is much slower than its peers'; 0 = none.
+  LogOffset master_log_begin{};
+  LogOffset master_archived_end{};
   friend bool operator==(const ControllerView&, const ControllerView&) = default;
 };
 

@@ -57,6 +57,8 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
   if (sample.lacks_unarchived &&
       (!sample.is_master || sample.time - had_unarchived_at_ > kLacksUnarchivedMax))
     return "it lacks segments that are not in tiered storage yet";
+  if (sample.slow_disk && sample.readable.ok())
+    return "its disk has been much slower than those of the other replicas";
   return std::string(sample.readable.text());
 }
 

@@ -26,6 +26,7 @@ class MasterHealth final {
     MonoTime request_threads_alive_at;  // When the request threads were last seen running.
     bool is_master = false;
     bool lacks_unarchived = false;  // See store::Archive::LacksUnarchivedSegments.
+    bool slow_disk = false;         // The controllers have found it much slower than its peers.
   };
   // Processes a sample; expects about ten per second. Returns the reason why the broker is unfit, or an empty
   // string if it is fit.

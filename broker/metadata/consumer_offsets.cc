@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/metadata/offset_encoding.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
@@ -18,16 +17,11 @@ constexpr uint64_t kCommitsPerVersion = 500;
 
 }  // namespace
 
-KeyParts SplitKey(std::string_view key) {
-  const size_t at = std::min(key.find("@%LMQ%"), key.rfind('@'));
-  if (at == key.npos) return {key, {}};
-  return {key.substr(0, at), key.substr(at + 1)};
-}
-
 ConsumerOffsets::ConsumerOffsets(Dependencies deps)
     : deps_(std::move(deps)),
       table_(deps_.limit),
       fences_(deps_.env, table_, [this](const OffsetKey& key) { MarkChanged(key); }),
+      copies_(table_, fences_, [this] { change_count_.fetch_add(1, std::memory_order_relaxed); }),
       file_(deps_.env, deps_.disk, deps_.path, [this] { return Encode(proto::JsonStyle::kPretty); }) {}
 
 Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Dependencies deps) {
@@ -49,33 +43,25 @@ Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Dependencies deps
 Status ConsumerOffsets::Read(std::string_view text) {
   auto wrapper = proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(text);
   if (!wrapper.ok()) return wrapper.status();
-  if (wrapper->lmq_offset_table) {
-    for (const auto& [key, offset] : *wrapper->lmq_offset_table) wrapper->offset_table[key][0] = offset;
-  }
-  if (wrapper->data_version) {
-    version_counter_ = wrapper->data_version->counter;
-    version_time_ = wrapper->data_version->timestamp;
-    state_version_ = wrapper->data_version->state_version;
-  }
-  for (const auto& [key, queues] : wrapper->offset_table) {
-    const auto [topic, group] = SplitKey(key);
-    for (const auto& [queue_id, offset] : queues) {
-      table_.ForceUpdate({group, topic, queue_id},
-                         [value = offset](QueuePosition& queue) { queue.committed = value; });
-    }
-  }
-  AddResets(*wrapper);
+  if (wrapper->data_version) SetVersion(*wrapper->data_version);
+  copies_.Load(*std::move(wrapper));
   return {};
 }
 
 std::string ConsumerOffsets::Encode(proto::JsonStyle style, bool with_fences) const {
-  return EncodeOffsets(table_, version(), style, with_fences);
+  return copies_.Encode(version(), style, with_fences);
 }
 
 proto::DataVersion ConsumerOffsets::version() const {
   return {.counter = version_counter_.load(),
           .state_version = state_version_.load(),
           .timestamp = version_time_.load()};
+}
+
+void ConsumerOffsets::SetVersion(const proto::DataVersion& version) {
+  version_counter_ = version.counter;
+  state_version_ = version.state_version;
+  version_time_ = version.timestamp;
 }
 
 void ConsumerOffsets::BumpVersion() {
@@ -277,7 +263,6 @@ Status ConsumerOffsets::Fence(store::MessageStore& store, LogOffset reused_from,
 }
 
 void ConsumerOffsets::RemoveGroup(std::string_view group) {
-  if (group == OffsetFences::kQueueFences) return;
   table_.RemoveGroup(group);
   change_count_.fetch_add(1, std::memory_order_relaxed);
   BumpVersion();
@@ -293,7 +278,6 @@ bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
   ChangedQueues changed;
   table_.UpdateRanges(
       {OffsetTable::Only(topic)}, [&](std::string_view group, std::string_view, TopicPositions& positions) {
-        if (group == OffsetFences::kQueueFences && topic == OffsetFences::kPeriodEnd.topic) return;
         found = true;
         const bool subscribed = subscribers.contains(std::string(group));
         for (QueuePosition& queue : positions.queues) {
@@ -304,6 +288,7 @@ bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
         }
         std::erase_if(positions.queues, [](const QueuePosition& queue) { return !queue.topic_deleted; });
       });
+  fences_.RemoveTopic(topic);
   if (light && !found) return false;
   if (!light) RemoveLiteQueuesOf(topic);
   if (!light || (unchecked_resets_ += changed.size()) > kUncheckedResetsMax) {
@@ -409,53 +394,6 @@ std::set<std::string> ConsumerOffsets::GroupsOf(std::string_view topic) const {
   return {groups.begin(), groups.end()};
 }
 
-void ConsumerOffsets::Export(const OffsetKey& key, proto::ConsumerOffsetSerializeWrapper& record) const {
-  const QueuePosition queue = Position(key);
-  if (queue.pending_reset && BugInjected(Bug::kForgetPendingReset)) return;
-  const std::string key_text = KeyText(key.group, key.topic);
-  if (queue.committed) record.offset_table[key_text][queue.id] = *queue.committed;
-  if (IsLiteQueue(key.topic)) record.offset_table.try_emplace(key_text);  // Empty if it was removed.
-  ExportReset(key_text, queue, record);
-}
-
-void ConsumerOffsets::Import(const proto::ConsumerOffsetSerializeWrapper& record,
-                             const std::function<bool(std::string_view topic)>& deleted) {
-  for (const auto& [key, queues] : record.offset_table) {
-    const auto [topic, group] = SplitKey(key);
-    if (deleted(topic)) continue;
-    if (queues.empty() && IsLiteQueue(topic) && table_.Find({group, topic, 0}))
-      table_.ForceUpdate({group, topic, 0}, [](QueuePosition& queue) { queue = {}; });
-    for (const auto& [queue_id, offset] : queues) {
-      table_.ForceUpdate({group, topic, queue_id}, [value = offset](QueuePosition& queue) {
-        queue = {.id = queue.id, .committed = value};
-      });
-    }
-  }
-  AddResets(record);
-  change_count_.fetch_add(1, std::memory_order_relaxed);
-}
-
-void ConsumerOffsets::AddResets(const proto::ConsumerOffsetSerializeWrapper& from) {
-  for (const auto* table : {&from.reset_table, &from.begin_again_table}) {
-    if (!*table) continue;
-    for (const auto& [key, queues] : **table) {
-      const auto [topic, group] = SplitKey(key);
-      for (const auto& [queue_id, offset] : queues) {
-        table_.ForceUpdate({group, topic, queue_id}, [&, value = offset](QueuePosition& queue) {
-          queue.pending_reset = value;
-          queue.topic_deleted = table == &from.begin_again_table;
-          if (queue.topic_deleted) queue.committed = {};
-        });
-      }
-    }
-  }
-  if (!from.fence_table) return;
-  for (const auto& [key, queues] : *from.fence_table) {
-    const auto [topic, group] = SplitKey(key);
-    for (const auto& [queue_id, fence] : queues) fences_.Restore({group, topic, queue_id}, fence);
-  }
-}
-
 void ConsumerOffsets::SetFollower(bool follower) {
   follower_.store(follower, std::memory_order_relaxed);
   fences_.ForgetConnections();
@@ -473,7 +411,7 @@ std::vector<CopyStep> ConsumerOffsets::CopyFrom(const CopySource& source) {
     const auto table = proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(reply.JoinedBody().view());
     if (!table.ok()) return table.status();
     if (source.kind == CopySource::Kind::kMaster) {
-      on_ahead_(SyncFromMaster(*table));
+      SyncFromMaster(*table);
     } else if (MergeFromSlave(*table, source.own_queues) > 0) {
       LogTableCopied(deps_.env.log(), source, "consumer offsets");
     }
@@ -482,98 +420,23 @@ std::vector<CopyStep> ConsumerOffsets::CopyFrom(const CopySource& source) {
   return {{proto::RequestCode::kGetAllConsumerOffset, "consumer offsets", apply}};
 }
 
-std::vector<ConsumerOffsets::OffsetAheadOfMaster> ConsumerOffsets::SyncFromMaster(
-    const proto::ConsumerOffsetSerializeWrapper& master) {
+void ConsumerOffsets::SyncFromMaster(const OffsetCopies::Copy& master) {
   const proto::DataVersion remote_version = master.data_version.value_or(proto::DataVersion{});
-  const proto::DataVersion local_version = version();
-  const bool master_is_older = CompareVersions(remote_version, local_version) < 0;
-  std::vector<OffsetAheadOfMaster> ahead;
-  bool changed = false;
-  table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
-    if (group == OffsetFences::kQueueFences) return;  // They expire.
-    const auto master_queues = master.offset_table.find(KeyText(group, topic));
-    for (QueuePosition& queue : positions.queues) {
-      // The master may have forgotten a lite queue and restarted its offsets, so a larger one proves nothing.
-      if (IsLiteQueue(topic)) queue.committed_on_slave = false;
-      const bool follows = !master_is_older || IsLiteQueue(topic);
-      if (follows) {
-        queue.topic_deleted = false;
-        queue.pending_reset = queue.fence = {};
-      }
-      if (!queue.committed) continue;
-      std::optional<int64_t> master_offset;
-      if (master_queues != master.offset_table.end()) {
-        const auto found = master_queues->second.find(queue.id);
-        if (found != master_queues->second.end()) master_offset = found->second;
-      }
-      if (!queue.committed_on_slave && follows) {
-        // Either the loop below copies the master's offset, or the master has removed it along with its
-        // group or topic. In that case remove it here too, so that a re-created topic does not start at it.
-        if (master_offset) continue;
-        queue.committed = {};
-        changed = true;
-        continue;
-      }
-      if (!queue.committed_on_slave && !master_offset) continue;  // The master's older table may lack it.
-      queue.committed_on_slave = !master_offset || *master_offset < *queue.committed;
-      if (queue.committed_on_slave && ahead.size() < kOffsetsAheadOfMasterMax)
-        ahead.push_back({std::string(group), std::string(topic), queue.id, *queue.committed});
-    }
-    std::erase_if(positions.queues, [](const QueuePosition& queue) {
-      return !queue.committed && !queue.next_pull && !queue.pending_reset;
-    });
-  });
-  if (!master_is_older) AddResets(master);
-  for (const auto& [key, queues] : master.offset_table) {
-    const auto [topic, group] = SplitKey(key);
-    for (const auto& [queue_id, offset] : queues) {
-      table_.ForceUpdate({group, topic, queue_id}, [&changed, value = offset](QueuePosition& queue) {
-        if (!queue.committed_on_slave && std::exchange(queue.committed, value) != value) changed = true;
-      });
-    }
-  }
+  const auto order = CompareVersions(remote_version, version());
+  const auto ahead = copies_.SyncFromMaster(master, order < 0);
   if (ahead.empty()) {
-    version_counter_ = remote_version.counter;
-    state_version_ = remote_version.state_version;
-    version_time_ = remote_version.timestamp;
-    changed = changed || CompareVersions(remote_version, local_version) != 0;
+    SetVersion(remote_version);
+    if (order != 0) change_count_.fetch_add(1, std::memory_order_relaxed);
   }
-  if (changed) change_count_.fetch_add(1, std::memory_order_relaxed);
-  return ahead;
+  on_ahead_(ahead);
 }
 
-void ConsumerOffsets::OnCommitRejected(const OffsetKey& key, std::optional<int64_t> end) {
-  table_.ForceUpdate(key, [end](QueuePosition& queue) {
-    queue.committed_on_slave = false;
-    if (end && queue.committed) queue.committed = std::min(*queue.committed, *end);
-  });
-  change_count_.fetch_add(1, std::memory_order_relaxed);
-}
-
-size_t ConsumerOffsets::MergeFromSlave(const proto::ConsumerOffsetSerializeWrapper& slave,
-                                       store::QueueReader& queues) {
+size_t ConsumerOffsets::MergeFromSlave(const OffsetCopies::Copy& slave, store::QueueReader& queues) {
   const proto::DataVersion remote_version = slave.data_version.value_or(proto::DataVersion{});
   if (remote_version.timestamp < version_time_.load() || BugInjected(Bug::kForgetStandbyOffsets)) return 0;
-  size_t taken = 0;
-  for (const auto& [key, key_queues] : slave.offset_table) {
-    const auto [topic, group] = SplitKey(key);
-    if (IsLiteQueue(topic) || topic == kLiteRemovalPosition.topic) continue;  // See SyncFromMaster.
-    for (const auto& [queue_id, offset] : key_queues) {
-      const auto range = queues.Range(QueueKey{std::string(topic), queue_id});
-      const int64_t bounded = std::min(offset, range ? range->max.value : 0);
-      fences_.Inherit({group, topic, queue_id}, kPrivileged);
-      table_.ForceUpdate({group, topic, queue_id}, [&taken, bounded](QueuePosition& queue) {
-        const int64_t fenced = std::min(bounded, queue.fence.get().value_or(bounded));
-        if (queue.pending_reset || fenced <= queue.committed.get().value_or(-1)) return;
-        queue.committed = fenced;
-        ++taken;
-      });
-    }
-  }
   version_time_ = remote_version.timestamp;
   version_counter_ = std::max(version_counter_.load(), remote_version.counter) + 1;
-  change_count_.fetch_add(1, std::memory_order_relaxed);
-  return taken;
+  return copies_.MergeFromSlave(slave, queues);
 }
 
 void ConsumerOffsets::Flush(Completion<Done> done) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/metadata/offset_copies.h"
 #include "broker/metadata/offset_fences.h"
 #include "broker/metadata/offset_table.h"
 #include "broker/metadata/persisted_file.h"
@@ -24,13 +25,6 @@
 #include "store/api/message_store.h"
 
 namespace orbitmq::broker {
-
-// The parts of a "topic@group" key, as used in the file and in statistics. Only %LMQ% names may contain '@'.
-struct KeyParts {
-  std::string_view topic;
-  std::string_view group;
-};
-KeyParts SplitKey(std::string_view key);
 
 // The next offset to consume of every group and queue.
 //
@@ -147,12 +141,7 @@ class ConsumerOffsets final : public ReplicatedTable {
   std::set<std::string> GroupsOf(std::string_view topic) const;
   // The table as a ConsumerOffsetSerializeWrapper. kPretty selects the form for the file.
   std::string Encode(proto::JsonStyle style, bool with_fences = true) const;
-
-  // For OffsetJournal. Export adds the offset and the pending reset of one queue to `record`. Import replaces
-  // those of all queues in `record`; it skips the offsets of topics for which `deleted` returns true.
-  void Export(const OffsetKey& key, proto::ConsumerOffsetSerializeWrapper& record) const;
-  void Import(const proto::ConsumerOffsetSerializeWrapper& record,
-              const std::function<bool(std::string_view topic)>& deleted);
+  OffsetCopies& copies() { return copies_; }
 
   // A slave copies its master's offsets, except those that consumers committed to the slave while the master
   // was down. A role change forgets which those are, because that refers to the previous master.
@@ -170,48 +159,33 @@ class ConsumerOffsets final : public ReplicatedTable {
     return UnknownOperationError(operation);
   }
 
-  struct OffsetAheadOfMaster {
-    std::string group;
-    std::string topic;
-    QueueId queue_id = 0;
-    int64_t offset = 0;
-  };
+  using OffsetAheadOfMaster = OffsetCopies::OffsetAheadOfMaster;
   // `listener` is called on the worker with the offsets that this slave must commit at its master. Set it
   // before CopyFrom is used.
   void OnAheadOfMaster(UniqueFunction<void(const std::vector<OffsetAheadOfMaster>&)> listener) {
     on_ahead_ = std::move(listener);
   }
-  // Handles the master's rejection of an offset that this slave committed: either the master does not know
-  // the group or topic, or its queue ends at `end`, in which case the local offset is lowered to `end`.
-  // The offset no longer counts as ahead.
-  void OnCommitRejected(const OffsetKey& key, std::optional<int64_t> end);
 
  private:
   using ChangedQueues = std::vector<std::pair<std::string, QueueId>>;  // Group and queue.
 
-  // Installs the master's table. Returns the local offsets that are ahead of the master's, for the caller to
-  // commit there: at most kOffsetsAheadOfMasterMax per call. The master's offset wins even if it is smaller
-  // (a reset) or missing (the group or topic was removed), with two exceptions in which the larger offset is
-  // kept: it was committed on this slave, or the master's table is older than the previous copy because the
-  // master restarted and lost its last commits.
-  std::vector<OffsetAheadOfMaster> SyncFromMaster(const proto::ConsumerOffsetSerializeWrapper& master);
-  // Merges a slave's offsets into a starting master. Accepts only larger offsets, only if the slave's table
-  // is not older by timestamp, and never past the end of the queue. Returns the number accepted.
-  size_t MergeFromSlave(const proto::ConsumerOffsetSerializeWrapper& slave, store::QueueReader& queues);
-  void AddResets(const proto::ConsumerOffsetSerializeWrapper& from);
+  // These two add the table's version to those of OffsetCopies. An older table of a slave is ignored.
+  void SyncFromMaster(const OffsetCopies::Copy& master);
+  size_t MergeFromSlave(const OffsetCopies::Copy& slave, store::QueueReader& queues);
   // Calls the OnCommit listener for each queue.
   void Notify(std::string_view topic, const ChangedQueues& changed) const;
   Status Read(std::string_view text);
+  void SetVersion(const proto::DataVersion& version);
   void BumpVersion();
   void MarkChanged(const OffsetKey& key);
   void MarkSaved(uint64_t changes);
 
-  static constexpr size_t kOffsetsAheadOfMasterMax = 1000;
   // Maximum number of queues of deleted topics whose reset is remembered.
   static constexpr size_t kDeletedQueueResetsMax = 100'000;
   Dependencies deps_;
   OffsetTable table_;
   OffsetFences fences_;
+  OffsetCopies copies_;
   std::atomic<uint64_t> change_count_{0};
   std::atomic<uint64_t> saved_change_count_{0};
   std::atomic<int64_t> version_counter_{0};

@@ -52,11 +52,14 @@ void OffsetFences::Set(store::MessageStore& store, LogOffset reused_from) {
       queue.fence_end_s = 0;
     }
   });
-  const bool keeps_lower = InReturnPeriod();
-  for (const auto& [key, queue_end] : ends) {
-    table_.ForceUpdate({kQueueFences, key.topic, key.queue_id}, [&, end = queue_end](QueuePosition& queue) {
-      queue.fence = keeps_lower ? std::min(end, queue.fence.get().value_or(0)) : end;
-    });
+  {
+    const bool keeps_lower = InReturnPeriod();
+    const MutexLock lock(mutex_);
+    if (!keeps_lower) queue_ends_.clear();
+    for (const auto& [key, end] : ends) {
+      int64_t& fence = queue_ends_[key.topic][key.queue_id];  // A queue without one was fenced at 0.
+      fence = keeps_lower ? std::min(fence, end) : end;
+    }
   }
   StartReturnPeriod();
   awaits_serving_.store(true);
@@ -78,12 +81,32 @@ void OffsetFences::ForgetConnections() {
 
 void OffsetFences::Restore(const OffsetKey& key, int64_t fence) {
   used_.store(true);
-  const bool is_period_end = key.group == kQueueFences && key.topic == kPeriodEnd.topic;
-  if (is_period_end && last_period_end_.exchange(fence) != fence) ForgetConnections();
   table_.ForceUpdate(key, [fence](QueuePosition& queue) {
     queue.fence = fence;
     queue.fence_end_s = 0;
   });
+}
+
+std::optional<OffsetFences::QueueFences> OffsetFences::queue_fences() const {
+  if (!InReturnPeriod()) return std::nullopt;
+  const MutexLock lock(mutex_);
+  return QueueFences{until_ms_.load(), queue_ends_};
+}
+
+void OffsetFences::RestoreQueueFences(const proto::ConsumerOffsetSerializeWrapper& from) {
+  if (from.queue_fence_table) {
+    const MutexLock lock(mutex_);
+    if (!InReturnPeriod() && until_ms_.exchange(0) != 0) queue_ends_.clear();  // Those of an earlier period.
+    for (const auto& [topic, queues] : *from.queue_fence_table) {
+      for (const auto& [id, end] : queues) queue_ends_[topic][id] = end;
+    }
+  }
+  if (from.queue_fences_until) SetPeriodEnd(*from.queue_fences_until);
+}
+
+void OffsetFences::RemoveTopic(std::string_view topic) {
+  const MutexLock lock(mutex_);
+  queue_ends_.erase(std::string(topic));
 }
 
 void OffsetFences::BeginServing() {
@@ -100,17 +123,19 @@ void OffsetFences::BeginServing() {
 }
 
 void OffsetFences::StartReturnPeriod() {
-  Restore(kPeriodEnd, env_.clock().WallMillis() + kReturnPeriod / Millis(1));
+  SetPeriodEnd(env_.clock().WallMillis() + kReturnPeriod / Millis(1));
 }
 
-bool OffsetFences::InReturnPeriod() {
-  const OptionalOffset end_ms = table_.Find(kPeriodEnd).value_or(QueuePosition{}).fence;
-  if (!end_ms) return false;
-  // A clock that is far behind must not prolong the period.
+void OffsetFences::SetPeriodEnd(int64_t until_ms) {
+  used_.store(true);
+  if (until_ms_.exchange(until_ms) != until_ms) ForgetConnections();
+}
+
+bool OffsetFences::InReturnPeriod() const {
+  const int64_t until_ms = until_ms_.load();
   const int64_t now_ms = env_.clock().WallMillis();
-  if (now_ms < *end_ms && *end_ms <= now_ms + 2 * kReturnPeriod / Millis(1)) return true;
-  table_.RemoveGroup(kQueueFences);
-  return false;
+  // A clock that is far behind must not prolong the period.
+  return now_ms < until_ms && until_ms <= now_ms + 2 * kReturnPeriod / Millis(1);
 }
 
 std::optional<int64_t> OffsetFences::FenceOf(const OffsetKey& key, const QueuePosition& position) {
@@ -121,14 +146,14 @@ std::optional<int64_t> OffsetFences::FenceOf(const OffsetKey& key, const QueuePo
     if (position.fence_end_s == 0 || MonotonicSeconds(env_.clock().Monotonic()) < position.fence_end_s)
       return std::max(*position.fence, *position.committed);
     table_.ForceUpdate(key, [](QueuePosition& queue) { queue.fence = {}; });
-    (void)InReturnPeriod();
     on_change_(key);
     return std::nullopt;
   }
-  // Read it first, because another thread may end the period and remove it.
-  const auto queue = table_.Find({kQueueFences, key.topic, key.queue_id}).value_or(QueuePosition{});
   if (position.topic_deleted || !InReturnPeriod()) return std::nullopt;
-  return queue.fence.get().value_or(0);  // The queue may have been lost entirely.
+  const MutexLock lock(mutex_);
+  const auto topic = queue_ends_.find(std::string(key.topic));
+  // The queue may have been lost entirely.
+  return topic != queue_ends_.end() && topic->second.contains(key.queue_id) ? topic->second[key.queue_id] : 0;
 }
 
 int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection) {

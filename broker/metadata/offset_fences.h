@@ -3,11 +3,15 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <unordered_map>
 
 #include "broker/metadata/offset_table.h"
 #include "common/env/env.h"
+#include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "store/api/message_store.h"
 
 namespace orbitmq::broker {
@@ -26,12 +30,8 @@ class OffsetFences final {
   static constexpr Duration kReturnPeriod = std::chrono::minutes(5);
   // An application that keeps its own offsets may refuse to go back.
   static constexpr int kReportsMax = 5;
-  // The fences of queues are stored as this group's, so that they are saved and replicated too.
-  static constexpr std::string_view kQueueFences = "CID_RMQ_SYS_ORBITMQ:FENCES";
-  // Its "fence" is the end of the return period in epoch milliseconds. It sorts last, and so is copied last.
-  static constexpr OffsetKey kPeriodEnd{kQueueFences, "~", 0};
 
-  // `on_change` is called when a stored fence must be saved and replicated.
+  // `on_change` is called when a group's fence must be saved and replicated.
   OffsetFences(Env& env, OffsetTable& table, std::function<void(const OffsetKey&)> on_change)
       : env_(env), table_(table), on_change_(std::move(on_change)) {}
 
@@ -42,8 +42,21 @@ class OffsetFences final {
   void Inherit(const OffsetKey& key, Holder creator);
   // Makes every connection pass the fences again.
   void ForgetConnections();
-  // For a fence from a file or from the master.
+  // For a group's fence from a file or from the master.
   void Restore(const OffsetKey& key, int64_t fence);
+
+  struct QueueFences {
+    int64_t until_ms = 0;  // The end of the return period, in epoch milliseconds.
+    std::map<std::string, proto::QueueOffsetMap> ends;  // By topic.
+  };
+  // nullopt outside the return period.
+  std::optional<QueueFences> queue_fences() const;
+  // Changes whenever the fences of queues must be replicated again; 0 if there have been none.
+  int64_t queue_fences_until_ms() const { return until_ms_.load(); }
+  // Adds the fences of queues that `from` has. They take effect with the part that has their end.
+  void RestoreQueueFences(const proto::ConsumerOffsetSerializeWrapper& from);
+  void RemoveTopic(std::string_view topic);
+
   // Call when the broker opens to clients as the master. Starts the return period after Set.
   void BeginServing();
 
@@ -61,7 +74,8 @@ class OffsetFences final {
 
  private:
   void StartReturnPeriod();
-  bool InReturnPeriod();  // Afterwards, removes the fences of queues.
+  void SetPeriodEnd(int64_t until_ms);
+  bool InReturnPeriod() const;
   // Removes a group's fence that has ended.
   std::optional<int64_t> FenceOf(const OffsetKey& key, const QueuePosition& position);
 
@@ -70,8 +84,9 @@ class OffsetFences final {
   const std::function<void(const OffsetKey&)> on_change_;
   std::atomic<bool> used_{false};  // Spares pulls the lookups on a broker that has never had a fence.
   std::atomic<bool> awaits_serving_{false};
-  std::atomic<int64_t> last_period_end_{0};  // Identifies the latest set of fences.
-  Mutex mutex_;
+  std::atomic<int64_t> until_ms_{0};  // Also identifies the latest set of fences.
+  mutable Mutex mutex_;
+  std::map<std::string, proto::QueueOffsetMap> queue_ends_ ORBITMQ_GUARDED_BY(mutex_);
   // How often a fence was reported, by the hash of connection, group and queue; kReportsMax once it is
   // passed.
   std::unordered_map<uint64_t, int> reports_ ORBITMQ_GUARDED_BY(mutex_);

@@ -100,7 +100,13 @@ Status BootFile::WriteOrEmpty(std::string_view text) {
 
 Status BootFile::MarkLostTail() { return lost_tail_.exchange(true) ? Status() : WriteOrEmpty(kLostTail); }
 
+Status BootFile::MarkStoreFailed() {
+  store_failed_ = true;
+  return contents_ == kAllSynced ? Status() : WriteOrEmpty(kLostTail);
+}
+
 Status BootFile::Clear() {
+  if (store_failed_) return {};
   if (Status s = RemoveMarkers(); !s.ok()) return s;
   unknown_.store(false);
   if (!lost_tail()) return {};

@@ -31,6 +31,9 @@ class BootFile final {
   // delay an election; without controllers, it counts as a lost tail.
   bool may_lack_records() const { return lost_tail() || unknown_.load(); }
   Status MarkLostTail();
+  // A failed sync counts as a power loss. Repeat the call until it succeeds. Clear then leaves the mark
+  // alone.
+  Status MarkStoreFailed();
   // Records that messages from this log offset on may reuse queue offsets. Works on a full disk; logs errors.
   void MarkReuse(LogOffset from);
   // The lowest such offset since the last Clear, across restarts.
@@ -53,6 +56,7 @@ class BootFile final {
   const bool elected_;
   std::atomic<bool> lost_tail_{false};
   std::atomic<bool> unknown_;
+  bool store_failed_ = false;
   std::set<LogOffset> markers_;
 };
 

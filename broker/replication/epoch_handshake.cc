@@ -8,6 +8,7 @@
 #include "broker/replication/ha_frames.h"
 #include "common/base/strings.h"
 #include "common/message/message_codec.h"
+#include "store/api/self_repair.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -18,6 +19,14 @@ constexpr Duration kEpochConnectTimeout = std::chrono::seconds(1);
 constexpr Duration kEpochBackoffMin = std::chrono::milliseconds(10);
 constexpr Duration kEpochBackoffMax = std::chrono::milliseconds(500);
 constexpr Duration kEpochDivergedRetryDelay = std::chrono::seconds(2);
+constexpr Duration kRepairTimeout = std::chrono::seconds(10);
+// Each attempt takes this slave out of the in-sync set for a moment.
+constexpr Duration kRepairBackOffMin = std::chrono::seconds(1);
+constexpr Duration kRepairBackOffMax = std::chrono::minutes(10);
+
+void LogFailedRepair(Logger& log, const Status& why) {
+  log.Error("cannot replace a corrupt record with the master's; retrying", {{"reason", why.text()}});
+}
 
 }  // namespace
 
@@ -172,6 +181,7 @@ void EpochHandshake::StartFollowing() {
     log_trusted_ = true;
     record_verified_ = diverged_ = false;
     differs_from_ = {INT64_MAX};
+    if (const auto corrupt = RecordToRepair()) return BeginRepair(*corrupt);
     RequestLog(deps_.store.watermarks().appended, Phase::kFollowing);
     SetState(HaSlaveState::kFollowing,
              deps_.options.Get()->async_learner ? "configured as asyncLearner" : "");
@@ -227,6 +237,48 @@ void EpochHandshake::OnTruncating() {
   SetState(HaSlaveState::kResyncing, "truncating records that the master lacks");
 }
 
+// --- replacing a corrupt record
+
+std::optional<LogOffset> EpochHandshake::RecordToRepair() const {
+  if (deps_.env.clock().Monotonic() < next_repair_) return std::nullopt;
+  return deps_.store.self_repair().corrupt_record();
+}
+
+void EpochHandshake::BeginRepair(LogOffset record) {
+  // A large bad area takes several steps, which are not repeated attempts.
+  if (std::exchange(last_repair_, record) < record) repair_back_off_ = {};
+  repair_back_off_ = std::clamp(2 * repair_back_off_, kRepairBackOffMin, kRepairBackOffMax);
+  const MonoTime now = deps_.env.clock().Monotonic();
+  next_repair_ = now + repair_back_off_;
+  stream_.repair_deadline = now + kRepairTimeout;
+  // Another comparison could hit the corrupt record, and take the log for a diverged one.
+  record_verified_ = true;
+  SetState(HaSlaveState::kComparing, "replacing a corrupt record with the master's");
+  RequestLog(record, Phase::kRepairing);
+}
+
+void EpochHandshake::ContinueRepair() {
+  RecordAssembler& records = session_.records();
+  const int64_t wanted = std::min(kReplicaChunkBytes, deps_.store.watermarks().appended - records.begin);
+  if (std::ssize(records.pending) < wanted) return;
+  const auto options = deps_.options.Get();
+  auto chunk = records.TakeCompleteRecords(options->mapped_file_size_commit_log, RecordCrcOf(*options));
+  if (!chunk.ok()) return EndRepair(chunk.status());
+  if (!chunk->has_value()) return;
+  deps_.store.self_repair().ReplaceRecords(
+      **std::move(chunk), [&log = deps_.env.log()](Result<Done> replaced) {
+        if (!replaced.ok() && replaced.status().code() != StatusCode::kCancelled)
+          LogFailedRepair(log, replaced.status());
+      });
+  EndRepair({});
+}
+
+void EpochHandshake::EndRepair(const Status& failure) {
+  if (!failure.ok()) LogFailedRepair(deps_.env.log(), failure);
+  next_repair_ = deps_.env.clock().Monotonic() + repair_back_off_;
+  session_.Reconnect(Duration(0));
+}
+
 // --- incoming frames
 
 size_t EpochHandshake::OnInput(std::string_view input) {
@@ -240,6 +292,7 @@ size_t EpochHandshake::OnInput(std::string_view input) {
     consumed += more;
   }
   if (stream_.phase == Phase::kFollowing) session_.StoreRecords();
+  if (stream_.phase == Phase::kRepairing && session_.connected()) ContinueRepair();
   if (session_.connected()) OnProgress();
   return consumed;
 }
@@ -291,6 +344,10 @@ void EpochHandshake::OnFirstChunk(const EpochChunkHeader& chunk) {
   if (chunk.offset > stored_end)
     return session_.ResetLogTo(chunk.offset, "the master's log begins after the end of the common history");
   if (stream_.phase == Phase::kLocatingLogStart) return session_.Reconnect(kEpochBackoffMax);
+  if (stream_.phase == Phase::kRepairing) {
+    if (chunk.offset != requested) EndRepair({StatusCode::kNotFound, "the master has deleted that segment"});
+    return;
+  }
   if (chunk.offset > requested) {
     record_verified_ =
         true;  // The master has deleted the record to compare, and its log begins directly after it.
@@ -324,6 +381,12 @@ void EpochHandshake::OnTick(MonoTime now) {
   if (session_.paused() || stream_.phase == Phase::kWaitingForDisk) session_.ResetLastRead();
   if (now - session_.last_read() > timeout)
     return session_.Fail("timed out waiting for data from the master");
+  if (stream_.phase == Phase::kRepairing && now > stream_.repair_deadline)
+    return EndRepair({StatusCode::kTimeout, "the master has not sent it"});
+  if (stream_.phase == Phase::kFollowing && RecordToRepair()) {
+    record_verified_ = true;  // See BeginRepair.
+    return session_.Reconnect(Duration(0));
+  }
   const bool idle = now - session_.last_write() >= options->ha_send_heartbeat_interval;
   if (stream_.phase == Phase::kFollowing && idle) ReportOffset(session_.reported());
 }

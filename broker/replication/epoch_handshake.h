@@ -25,6 +25,10 @@ namespace orbitmq::broker {
 // common record is therefore compared with the master's, unless the master is an OrbitMQ broker that succeeds
 // one that this process has followed.
 //
+// A slave that knows of a corrupt record in its log connects once more before it follows, requests the log
+// from that record on, and overwrites its own copy (decision 0179). By then its log is known to be a prefix
+// of the master's, so both have the same records there.
+//
 // Confirmed records are truncated only after an unclean election. Otherwise the slave keeps its log and waits
 // for an operator.
 //
@@ -58,6 +62,7 @@ class EpochHandshake final : private ReplicaSession::Handshake {
     kWaitingForDisk,
     kVerifyingRecord,   // Comparing the first received bytes with `expected_record`.
     kLocatingLogStart,  // Requested offset 0 to find where the master's log begins.
+    kRepairing,         // Receiving the replacement of a corrupt record.
     kFollowing,
   };
   // The state of one connection.
@@ -69,6 +74,7 @@ class EpochHandshake final : private ReplicaSession::Handshake {
     LogOffset common_end;
     std::string expected_record;
     LogOffset confirmed;
+    MonoTime repair_deadline;
   };
 
   Settings settings() const override;
@@ -90,6 +96,12 @@ class EpochHandshake final : private ReplicaSession::Handshake {
   void RequestRecordToVerify(LogOffset last_record);
   void VerifyRecord();
   void StartFollowing();
+  // The corrupt record, if it is time for an attempt to replace it.
+  std::optional<LogOffset> RecordToRepair() const;
+  void BeginRepair(LogOffset record);
+  void ContinueRepair();
+  // Reconnects. A `failure` is logged.
+  void EndRepair(const Status& failure);
   void RequestLog(LogOffset from, Phase phase);
   void HandleDivergedLog(std::string_view why);
   // Returns the number of bytes consumed.
@@ -110,6 +122,9 @@ class EpochHandshake final : private ReplicaSession::Handshake {
   bool locate_log_start_ = false;
   LogOffset differs_from_{INT64_MAX};  // An upper bound on the common prefix of the logs.
   bool diverged_ = false;
+  LogOffset last_repair_{-1};
+  Duration repair_back_off_{};
+  MonoTime next_repair_{};
   LogThrottle failure_throttle_;
   std::atomic<MonoTime> last_heard_{kNever};  // kNever: there is no connection.
   std::atomic<bool> reached_master_end_{false};

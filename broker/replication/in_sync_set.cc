@@ -56,9 +56,8 @@ bool InSyncSet::Acked(BrokerId id, LogOffset offset, const LogEndSample& now) {
 void InSyncSet::OnReachedTarget(BrokerId id, Slave& slave, const LogEndSample& now) {
   const bool near_log_end = slave.acked >= now.end || now.time - slave.catch_up_target_time <= kJoinLagMax;
   if (near_log_end) slave.slow = false;
-  if (near_log_end && !Contains(id) && slave.kind == Kind::kReplica && now.time >= slave.excluded_until) {
-    slave.joining = true;
-  }
+  const bool may_join = slave.kind == Kind::kReplica && now.time >= slave.excluded_until && id != set_aside_;
+  if (near_log_end && !Contains(id) && may_join) slave.joining = true;
   slave.catch_up_target = now.end;
   slave.catch_up_target_time = now.time;
 }
@@ -153,11 +152,19 @@ void InSyncSet::CheckLag(BrokerId id, Slave& slave, const Rules& rules, const Lo
   slave.excluded_until = now.time + kRejoinDelayIfSlow;
 }
 
+void InSyncSet::SetAsideSlowReplica(const Rules& rules) {
+  const BrokerId id = rules.slow_replica;
+  const auto slave = slaves_.find(id);
+  const bool counted = slave != slaves_.end() && Contains(id) && IsWorking(slave->second);
+  set_aside_ = working_count() - (counted ? 1 : 0) >= std::max(2, rules.min_replicas) ? id : 0;
+  if (slave != slaves_.end() && set_aside_ == id) slave->second.joining = false;
+}
+
 std::set<BrokerId> InSyncSet::DesiredSet(const Rules& rules) const {
   std::set<BrokerId> wanted{self_};
   for (const auto& [id, slave] : slaves_) {
     const bool ready = slave.joining && slave.acked >= std::max(confirmed_, inherited_log_end_);
-    if (Contains(id) ? IsWorking(slave) : ready) wanted.insert(id);
+    if (id != set_aside_ && (Contains(id) ? IsWorking(slave) : ready)) wanted.insert(id);
     if (BugInjected(Bug::kJoinEarly) && slave.connected) wanted.insert(id);
   }
   // Replicas that are currently down have every acknowledged record, so they can be elected when they return.
@@ -170,6 +177,7 @@ std::set<BrokerId> InSyncSet::DesiredSet(const Rules& rules) const {
 std::optional<proto::SyncStateSet> InSyncSet::ReviewMembership(const Rules& rules, const LogEndSample& now) {
   TrackOverdue(rules, now);
   for (auto& [id, slave] : slaves_) CheckLag(id, slave, rules, now);
+  SetAsideSlowReplica(rules);
   std::erase_if(slaves_, [&](const auto& entry) {
     const auto& [id, slave] = entry;
     return !slave.connected && !Contains(id) && !maybe_added_.contains(id) &&

@@ -36,6 +36,9 @@ class InSyncSet final {
     // A slave is removed sooner if a record has waited this long for it, provided that `min_replicas`
     // replicas keep up.
     Duration wait_max = Duration::max();
+    // A slave with a slow disk, or 0. It stays outside the set while at least two other replicas, and
+    // `min_replicas`, are working.
+    BrokerId slow_replica = 0;
   };
   // The end of the log that the master itself can acknowledge, at a point in time. A slave may be ahead of
   // it.
@@ -104,6 +107,7 @@ class InSyncSet final {
   void TrackOverdue(const Rules& rules, const LogEndSample& now);
   int32_t CountKeepingUp() const;
   void CheckLag(BrokerId id, Slave& slave, const Rules& rules, const LogEndSample& now);
+  void SetAsideSlowReplica(const Rules& rules);
   std::set<BrokerId> DesiredSet(const Rules& rules) const;
 
   const BrokerId self_;
@@ -118,6 +122,7 @@ class InSyncSet final {
   std::set<BrokerId> last_proposal_;                               // The last proposal.
   MonoTime next_proposal_;
   std::map<BrokerId, Slave> slaves_;
+  BrokerId set_aside_ = 0;  // Rules::slow_replica, unless the group needs it.
   LogOffset confirmed_;
   std::deque<LogEndSample> recent_ends_;  // Samples from the last Rules::wait_max, oldest first.
   LogOffset overdue_below_;               // Records below this offset are older than Rules::wait_max.

@@ -5,7 +5,9 @@
 #include <functional>
 #include <utility>
 
+#include "broker/replication/record_assembler.h"
 #include "common/base/injected_bug.h"
+#include "store/api/self_repair.h"
 
 namespace orbitmq::broker {
 
@@ -42,6 +44,8 @@ std::string LeaderTerm::FrameHeader(LogOffset offset, int32_t body_bytes) const 
 void LeaderTerm::Connected(const SlaveHandshake& slave, LogOffset offset) {
   using Kind = InSyncSet::Kind;
   in_sync_.Connected(slave.id, slave.learner ? Kind::kLearner : Kind::kReplica, offset, SampleLogEnd());
+  // A slave that has rejected a corrupt record can say so only by coming back for the same chunk.
+  deps_.store.self_repair().CheckLog(offset, offset + kReplicaChunkBytes);
 }
 
 void LeaderTerm::Acked(BrokerId slave, LogOffset offset) {
@@ -65,7 +69,8 @@ void LeaderTerm::ReviewMembership() {
                                .stall_max = options->controller_heartbeat_timeout,
                                .lag_max = options->ha_max_time_slave_not_catchup,
                                // The other half is reserved for the controllers' decision.
-                               .wait_max = options->slave_timeout / 2};
+                               .wait_max = options->slave_timeout / 2,
+                               .slow_replica = term_options_.slow_replica()};
   auto proposal = in_sync_.ReviewMembership(rules, SampleLogEnd());
   if (!proposal) return;
   auto on_response =

@@ -45,6 +45,7 @@ class LeaderTerm final {
     Task on_ready;
     LogOffset confirmed{};  // The offset up to which earlier masters are known to have confirmed the log.
     bool apache_controllers = false;
+    std::function<BrokerId()> slow_replica = [] { return 0; };  // See InSyncSet::Rules.
   };
   LeaderTerm(Dependencies deps, Options options);
 

@@ -11,7 +11,6 @@
 namespace orbitmq::broker {
 namespace {
 
-constexpr int64_t kChunkBytes = int64_t{1} << 20;
 // An upper bound for any record or filler. Even the largest legal maxMessageSize yields a record below 16
 // MiB.
 constexpr int32_t kRecordBytesMax = 256 << 20;
@@ -44,7 +43,7 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
   const std::string_view bytes = pending;
   store::ReplicaChunk chunk{.begin = begin, .last_record = begin, .bytes = {}};
   size_t at = 0;
-  while (bytes.size() - at >= kRecordPeekBytes && static_cast<int64_t>(at) < kChunkBytes) {
+  while (bytes.size() - at >= kRecordPeekBytes && static_cast<int64_t>(at) < kReplicaChunkBytes) {
     const LogOffset offset = begin + static_cast<int64_t>(at);
     if (offset == file_end) break;
     const auto peek = PeekRecord(bytes.substr(at));
@@ -79,7 +78,7 @@ Result<std::optional<store::ReplicaChunk>> RecordAssembler::TakeCompleteRecords(
       if (store::IsCorrupt(previous, integrity, next)) {
         return Status(StatusCode::kCorrupt,
                       StrCat("the master sent a corrupt record at log offset ", offset.value,
-                             "; switch to another master, and run mqstore verify on the old one"));
+                             "; unless controllers replace that master, switch to another one"));
       }
       previous = integrity;
       chunk.last_record = offset;

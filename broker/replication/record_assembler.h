@@ -18,6 +18,9 @@ namespace orbitmq::broker {
 inline constexpr int64_t kReplicaBufferHighWatermark = int64_t{16} << 20;
 inline constexpr int64_t kReplicaBufferLowWatermark = int64_t{4} << 20;
 
+// The records of a chunk start within this distance of its beginning.
+inline constexpr int64_t kReplicaChunkBytes = int64_t{1} << 20;
+
 // Buffers the log bytes that a slave has received but not yet passed to the store. A master may split its
 // stream at any byte, while the store accepts only complete records. Performs no I/O.
 struct RecordAssembler {

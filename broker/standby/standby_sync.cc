@@ -338,7 +338,8 @@ void StandbySync::Commit(const std::shared_ptr<const ForwardedCommit>& commit) {
 void StandbySync::EndCommit(const ForwardedCommit& commit, const Status& status) {
   if (!IsRejection(status) && !(status.ok() && commit.clamped_to)) return;
   const auto& header = commit.header;
-  deps_.offsets.OnCommitRejected({header.consumer_group, header.topic, header.queue_id}, commit.clamped_to);
+  deps_.offsets.copies().OnCommitRejected({header.consumer_group, header.topic, header.queue_id},
+                                          commit.clamped_to);
 }
 
 // Whether the master responded with a rejection. Without a response there is no code, and a busy master has

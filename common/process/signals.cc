@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/process/signals.h"
 
+#include <unistd.h>
+
 #include <csignal>
 #include <ctime>
 
@@ -23,6 +25,8 @@ void BlockSignals() {
   pthread_sigmask(SIG_BLOCK, &set, nullptr);
   std::signal(SIGPIPE, SIG_IGN);
 }
+
+void RaiseStopSignal() { kill(getpid(), SIGTERM); }
 
 std::optional<Signal> WaitForSignal(Duration timeout) {
   const sigset_t set = HandledSignals();

@@ -13,6 +13,9 @@ enum class Signal { kStop /* SIGTERM, SIGINT */, kReopenLogs /* SIGHUP */ };
 // starts, because new threads inherit the setting. It also ignores SIGPIPE.
 void BlockSignals();
 
+// Sends SIGTERM to this process. Threads: any.
+void RaiseStopSignal();
+
 // Waits for the next signal. Returns nullopt after `timeout`. On the main thread only.
 std::optional<Signal> WaitForSignal(Duration timeout);
 

@@ -211,6 +211,21 @@ bool CompletesMaster(const GroupState& group, const BrokerHeartbeat& successor,
            successor.state.log_begin < std::min(master.state.lacks_below, lacked_below)));
 }
 
+// `best` is the best of the other replicas, and is healthy.
+Election DecideForFitMaster(const GroupState& group, const BrokerHeartbeat& master, BrokerId best) {
+  if (CompletesMaster(group, group.heartbeats.at(best), master))
+    return {Election::Step::kHandover, best, "the master lacks old messages that an in-sync replica has"};
+  // This does not make the master unfit, or an outage of the bucket would leave no replica to hand over to.
+  if (!master.state.cannot_upload) return NoElection();
+  const BrokerId uploader = BestCandidate(group, [&group](BrokerId id) {
+    const BrokerHeartbeat& other = group.heartbeats.at(id);
+    return IsCandidate(group, id) && IsHealthy(other) && other.state.reaches_archive &&
+           MoreCompleteReplica(group, other) == kNoBroker;
+  });
+  if (uploader == kNoBroker) return NoElection();
+  return {Election::Step::kHandover, uploader, "the master cannot upload to tiered storage"};
+}
+
 // Also true for a record that was written before the flag existed.
 bool HadThreeInSync(const GroupRecord& record) {
   return record.had_three_in_sync || proto::HasThreeReplicas(record.in_sync);
@@ -290,10 +305,7 @@ Election DecideElection(const GroupState& group) {
   if (reason.empty()) {
     if (!master_active) return NoElection("the master is unresponsive and will be replaced shortly");
     if (!IsHealthy(successor)) return NoElection();
-    if (master->state.ineligible_reason.empty()) {
-      if (!CompletesMaster(group, successor, *master)) return NoElection();
-      return {Election::Step::kHandover, best, "the master lacks old messages that an in-sync replica has"};
-    }
+    if (master->state.ineligible_reason.empty()) return DecideForFitMaster(group, *master, best);
     // The master would only win the election again.
     if (const std::string lack = WhyLogIsShort(group, successor); !lack.empty() && MayLead(*master))
       return NoElection(StrCat("the master is unfit, but the next best replica ", lack));

@@ -34,7 +34,8 @@ struct Election {
 //
 // The master is replaced if it has resigned, if its connection has closed, or if its heartbeat has timed out.
 // Half the timeout suffices if the in-sync slaves have also lost contact with it. It hands over if it is
-// unfit, or if it was elected without old messages that a healthy in-sync replica has.
+// unfit, if it was elected without old messages that a healthy in-sync replica has, or if it cannot upload to
+// an archive that such a replica reaches.
 //
 // The successor is an in-sync replica. In order of preference: one that was not restarted, because a machine
 // that lost power may have lost its log tail; one that is fit to lead; one that has not deleted messages

@@ -103,6 +103,7 @@ void Supervisor::StepDown() {
   for (ElectionRequest& pending : std::exchange(election_requests_, {}))
     (void)CheckLeaderOrReject(pending.request);
   handovers_.clear();
+  slow_disks_.clear();
   delayed_notifications_.clear();
   masterless_reasons_.clear();
 }
@@ -119,6 +120,7 @@ bool Supervisor::RunElections() {
   for (const auto& entry : deps_.records.all()) {
     if (next.size() == kElectionsPerCommand) break;
     WithGroupState(entry.second, [&](const GroupState& group) {
+      slow_disks_[group.record.name].Update(group, deps_.env.clock().Monotonic());
       Election election = DecideNextStep(group);
       if (election.step != Step::kElect) return;
       auto elected = Elect(group, election.successor);
@@ -390,6 +392,11 @@ void Supervisor::ReplicaInfo(net::ServerRequest request) {
   reply.unclean_epoch = record->unclean_epoch;
   reply.had_three_in_sync = record->had_three_in_sync;
   reply.format_level = deps_.format_level.active();
+  if (const BrokerId slow = slow_disks_[record->name].slow(); slow != kNoBroker) reply.slow_broker_id = slow;
+  if (const GroupHeartbeats heartbeats = heartbeats_.Of(*record); heartbeats.contains(record->master)) {
+    reply.master_log_begin = heartbeats.at(record->master).state.log_begin;
+    reply.master_archived_end = heartbeats.at(record->master).state.archived_end;
+  }
   ReplyHeader(request, reply, EncodeInSyncSet(*record));
 }
 
@@ -468,6 +475,7 @@ void Supervisor::CleanBrokers(net::ServerRequest request) {
                               {{"broker", record.name}, {"remaining", uint64_t{record.replicas.size()}}});
          handovers_.erase(record.name);
          handover_series_.erase(record.name);
+         slow_disks_.erase(record.name);
          if (record.replicas.empty()) failover_counts_.erase(record.name);
          masterless_reasons_.erase(record.name);
          return net::Response{};

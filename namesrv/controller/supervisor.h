@@ -12,6 +12,7 @@
 #include "namesrv/controller/consensus.h"
 #include "namesrv/controller/group_rules.h"
 #include "namesrv/controller/level_guard.h"
+#include "namesrv/controller/slow_disk_detector.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::controller {
@@ -117,6 +118,7 @@ class Supervisor final {
   std::deque<Change> changes_;
   std::map<std::string, Handover> handovers_;              // By group.
   std::map<std::string, HandoverSeries> handover_series_;  // By group.
+  std::map<std::string, SlowDiskDetector> slow_disks_;     // By group.
   std::vector<ElectionRequest> election_requests_;
   struct DelayedNotification {
     std::string name;

@@ -304,6 +304,7 @@ struct LogCoverage {
   LogOffset retained_from;
   // A full disk forced the deletion of pending messages below this offset; 0 if it never has.
   LogOffset lost_below;
+  LogOffset archived_end{};  // Tiered storage needs no segment below this offset any more.
 };
 
 // Where recovery got the bounds of the queues and the index: from the exact checkpoint or from the files.
@@ -323,6 +324,7 @@ struct RecoveryReport {
 };
 
 class Archive;
+class SelfRepair;
 
 // A broker's message store: CommitLog, ConsumeQueues, IndexFiles and checkpoint, in Apache's on-disk formats.
 // It does not depend on networking, topic configuration or consumer groups.
@@ -399,7 +401,9 @@ class MessageStore : public LogAppender, public QueueReader {
   // OK if the store accepts writes, otherwise the reason (disk full, failed flush).
   virtual Status writable() const = 0;
   // OK unless a read since startup has failed at a message that is still unreadable. The error names the
-  // message. It follows the failure by one second and its end by up to ten. Threads: any.
+  // message. It follows the failure by one second and its end by up to ten. With
+  // StoreOptions::needs_confirmation, it also fails while there is a SelfRepair::corrupt_record. Threads:
+  // any.
   virtual Status readable() const = 0;
 
   // Statistics for runtime info and metrics.
@@ -438,6 +442,8 @@ class MessageStore : public LogAppender, public QueueReader {
   virtual TopicRetention& topic_retention() = 0;
   // Tiered storage (store/api/archive.h). Lives as long as the store.
   virtual Archive& archive() = 0;
+  // Automatic repairs (store/api/self_repair.h). Lives as long as the store.
+  virtual SelfRepair& self_repair() = 0;
 };
 
 }  // namespace orbitmq::store

@@ -49,6 +49,12 @@ struct ExpiredQueues {
   std::map<std::string, std::map<QueueId, int64_t>> ends;  // By topic and id: the next queue offset.
 };
 
+// What the leader no longer needs, as far as a follower has heard.
+struct LeaderRetention {
+  LogOffset log_begin{};
+  LogOffset archived_end{};
+};
+
 // A leader's log is written by local appends, a follower's by the leader's stream.
 enum class LogRole : uint8_t { kLeader, kFollower };
 
@@ -112,6 +118,10 @@ class ReplicatedLog {
   // end offsets. Completes before any later ChangeRole does. kFailedPrecondition as for DropTopic, and if
   // this log has not reached `log_begin` yet.
   virtual Status AddExpiredQueues(ExpiredQueues expired) = 0;
+  // For a follower outside the in-sync set; otherwise pass {}. On a full disk, it cannot store the records
+  // that would release its old segments. It then deletes those that the leader has dropped and that have
+  // expired or are archived, without waiting for the deletion listeners.
+  virtual void SetLeaderRetention(const LeaderRetention& leader) = 0;
   // Incremented by Truncate and ResetTo. Offsets from an older generation may refer to different records.
   virtual uint64_t generation() const = 0;
 

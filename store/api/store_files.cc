@@ -74,6 +74,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kEndedTransactions, "orbitmq/ended_transactions.json", kKeep, kBeforeLog, kReplace, kJson},
     {kTailBackups, "orbitmq/cut/", kKeep, kOmitButWatch, kReplace, kNone},
     {kRepairBackups, "orbitmq/repair-*", kKeep, kOmit, kReplace, kNone},
+    {kRepairHistory, "orbitmq/repairs", kKeep, kOmit, kReplace, kNone},
 
     {kNamesrvDirectory, "namesrv/", kKeep, kBeforeLog, kReplace, kNone},
     {kNamesrvConfig, "namesrv/kvConfig.json", kKeep, kBeforeLog, kReplace, kJson},

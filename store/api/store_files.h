@@ -67,6 +67,7 @@ enum class StoreFile : uint8_t {
   kEndedTransactions,
   kTailBackups,
   kRepairBackups,
+  kRepairHistory,
 
   kNamesrvDirectory,
   kNamesrvConfig,

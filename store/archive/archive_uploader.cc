@@ -8,6 +8,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "store/api/self_repair.h"
 #include "store/archive/segment_checker.h"
 
 namespace orbitmq::store {
@@ -69,6 +70,8 @@ Async<Done> ArchiveUploader::Run() {
     const Watermarks marks = context_.store.watermarks();
     if (segment == nullptr || std::min(marks.dispatched, marks.confirmed) <= segment->end()) break;
     const Result<Done> archived = co_await ArchiveSegment(segment);
+    if (archived.status().code() == StatusCode::kCorrupt)
+      context_.store.self_repair().CheckLog(segment->begin(), segment->end());
     if (!archived.ok()) co_return archived;
   }
   co_return Done{};
@@ -165,6 +168,8 @@ Async<Manifest> ArchiveUploader::Upload(SegmentPacker& packer, const ArchivedSeg
     if (more && puts.size() < kConcurrentPutsMax) {
       Result<std::string> object = packer.NextObject();
       failure = object.status();
+      if (const auto& suspect = packer.suspect())
+        ReportSuspectMessage(context_, suspect->first, suspect->second);
       more = object.ok() && !object->empty();
       if (!more) continue;
       const std::string& key = abandoned_.emplace_back(target.ObjectKey(number++));

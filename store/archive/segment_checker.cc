@@ -18,6 +18,10 @@ constexpr int64_t kCheckedBytesPerStep = 4 << 20;
 
 }  // namespace
 
+void ReportSuspectMessage(const ArchiveContext& context, const QueueKey& queue, QueueOffset at) {
+  (void)context.store.Read(queue, at, {.messages_max = 1}, nullptr);
+}
+
 SegmentChecker::SegmentChecker(const ArchiveContext& context, const CatalogWriter& writer,
                                const Manifest& manifest)
     : context_(context),
@@ -79,6 +83,7 @@ Status SegmentChecker::CheckOmission(const MessageView& record) const {
   const Result<bool> dropped = WasDropped(record);
   // The topic may have been deleted meanwhile.
   if (!dropped.ok() || *dropped || emptied()) return dropped.status();
+  ReportSuspectMessage(context_, {std::string(record.topic), record.queue_id}, record.queue_offset);
   return {StatusCode::kCorrupt,
           StrCat("queue ", record.queue_id, " of ", Printable(record.topic),
                  " does not lead to its message at log offset ", record.log_offset.value,

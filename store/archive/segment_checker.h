@@ -37,4 +37,7 @@ class SegmentChecker final {
   LogScanner scanner_;
 };
 
+// Reads the message like a consumer, so that the store rebuilds its queue entry if that is corrupt.
+void ReportSuspectMessage(const ArchiveContext& context, const QueueKey& queue, QueueOffset at);
+
 }  // namespace orbitmq::store

@@ -34,14 +34,15 @@ Bytes PinCachedPrefix(SegmentFile& segment) {
   return pinned.ok() ? *std::move(pinned) : Bytes();
 }
 
-Status CorruptMessage(const ConsumeQueue& queue, QueueOffset at, const QueueUnit& unit,
-                      std::string_view why) {
+}  // namespace
+
+Status SegmentPacker::CorruptMessage(const ConsumeQueue& queue, QueueOffset at, const QueueUnit& unit,
+                                     std::string_view why) {
+  suspect_.emplace(queue.key(), at);
   return {StatusCode::kCorrupt, StrCat("offset ", at.value, " of queue ", queue.id(), " of ", queue.topic(),
                                        " points to log offset ", unit.log_offset.value, ", but ", why,
                                        "; switch to another master, or run mqstore repair")};
 }
-
-}  // namespace
 
 Status SegmentPacker::Plan(const std::vector<ArchivedQueue>& archived, const RetentionOf& retention_of) {
   for (const ArchivedQueue& queue : archived)

@@ -5,7 +5,10 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "store/archive/archive_format.h"
@@ -30,6 +33,8 @@ class SegmentPacker final {
   bool AllExpired(const RetentionOf& retention_of, WallTime now) const;
   // The next object, whose numbers count from 0; empty after the last one. kCorrupt for a corrupt record.
   Result<std::string> NextObject();
+  // The message at which NextObject has found corruption.
+  const std::optional<std::pair<QueueKey, QueueOffset>>& suspect() const { return suspect_; }
   // Call it after the last object.
   Manifest TakeManifest();
 
@@ -45,6 +50,8 @@ class SegmentPacker final {
   // Reads the next consecutive records into plain_, and returns their units.
   Result<std::vector<QueueUnit>> ReadRecords(Source& source, BlockRef& block);
   Status AddBlock(Source& source, std::string& object);
+  Status CorruptMessage(const ConsumeQueue& queue, QueueOffset at, const QueueUnit& unit,
+                        std::string_view why);
 
   const QueueTable& queues_;
   const std::shared_ptr<SegmentFile> segment_;
@@ -55,6 +62,7 @@ class SegmentPacker final {
   WallTime newest_{};
   Bytes cached_;  // The start of the segment, as far as it was in the page cache when the object was begun.
   std::string plain_;
+  std::optional<std::pair<QueueKey, QueueOffset>> suspect_;
 };
 
 }  // namespace orbitmq::store

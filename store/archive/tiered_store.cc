@@ -16,6 +16,12 @@ namespace orbitmq::store {
 namespace {
 
 constexpr Duration kBucketCheckInterval = std::chrono::minutes(1);
+constexpr Duration kBucketCheckIntervalDuringLag = std::chrono::seconds(5);
+// See UploadHealth for these four.
+constexpr Duration kUploadsFailingAfter = std::chrono::seconds(12);
+constexpr Duration kBucketReachableFor = std::chrono::seconds(10);
+constexpr Duration kUploadDistrustMin = std::chrono::hours(1);
+constexpr Duration kUploadDistrustMax = std::chrono::hours(32);
 constexpr Duration kCleanupInterval = std::chrono::seconds(10);
 constexpr Duration kArchiveBackoffMin = std::chrono::milliseconds(500);
 constexpr Duration kArchiveBackoffMax = std::chrono::seconds(8);
@@ -33,18 +39,32 @@ class ArchiveRoutine final {
   void Poll(Async<Done> work) {
     if (context_.env.clock().Monotonic() < next_run_) return;
     next_run_ = kNever;
+    began_at_ = context_.env.clock().Monotonic();
     Spawn(context_.executor, lifetime_.token(), Run(std::move(work)));
   }
   void EndBackoff() {
     if (next_run_ != kNever) next_run_ = {};
   }
+  void RepeatWithin(Duration interval) {
+    if (next_run_ != kNever) next_run_ = std::min(next_run_, began_at_ + interval);
+  }
+  // When the first run ended that has failed since the last success; kNever if there is none.
+  MonoTime failing_since() const { return failing_since_; }
+  // When the last run began, if it has succeeded.
+  std::optional<MonoTime> succeeded_at() const { return succeeded_at_; }
   ArchiveErrors errors() const { return errors_.Get(); }  // Threads: any.
 
  private:
   Async<Done> Run(Async<Done> work) {
     const Result<Done> result = co_await work;
     const StatusCode code = result.status().code();
-    errors_.Record(code == StatusCode::kCancelled ? Status() : result.status());
+    const bool failed = !result.ok() && code != StatusCode::kCancelled;
+    errors_.Record(failed ? result.status() : Status());
+    // SelfRepair deals with corruption.
+    failing_since_ = failed && code != StatusCode::kCorrupt
+                         ? std::min(failing_since_, context_.env.clock().Monotonic())
+                         : kNever;
+    succeeded_at_ = result.ok() ? std::optional(began_at_) : std::nullopt;
     backoff_ = result.ok() ? Duration() : std::clamp(2 * backoff_, kArchiveBackoffMin, kArchiveBackoffMax);
     if (code == StatusCode::kCorrupt) backoff_ = kCorruptSegmentBackoff;
     next_run_ = context_.env.clock().Monotonic() + (result.ok() ? interval_ : backoff_);
@@ -55,6 +75,9 @@ class ArchiveRoutine final {
   const Duration interval_;
   ArchiveErrorLog errors_;
   MonoTime next_run_{};
+  MonoTime began_at_{};
+  MonoTime failing_since_ = kNever;
+  std::optional<MonoTime> succeeded_at_;
   Duration backoff_{};
   Lifetime lifetime_;
 };
@@ -84,6 +107,21 @@ struct TieredStore::Parts {
     return bucket.configured() ? env.NewExecutor(std::move(executor)) : nullptr;
   }
 
+  void UpdateUploadHealth() {
+    const MonoTime now = context.env.clock().Monotonic();
+    const auto newest = context.catalogs.newest();
+    const bool lags = context.commit_log.dispatched() - newest->end > context.commit_log.segment_bytes();
+    if (lags && !newest->paused && !writer.leading()) access.RepeatWithin(kBucketCheckIntervalDuringLag);
+    const bool failing = writer.leading() && upload.failing_since() <= now - kUploadsFailingAfter;
+    // A bucket that rejects only writes looks reachable, so each replica gets its turn, ever more rarely.
+    if (failing && now >= distrusted_until)
+      distrust = std::clamp(2 * distrust, kUploadDistrustMin, kUploadDistrustMax);
+    if (failing) distrusted_until = now + distrust;
+    const bool reachable = access.succeeded_at() > now - kBucketReachableFor && now >= distrusted_until;
+    using enum UploadHealth;
+    upload_health.store(failing ? kFailing : reachable ? kReachable : kUnknown);
+  }
+
   ArchiveOptions options;
   ArchiveBucket bucket;
   const std::unique_ptr<Executor> write_executor;  // Both are null without a bucket.
@@ -97,6 +135,9 @@ struct TieredStore::Parts {
   ArchiveRoutine catalog{context, {}, "cannot write the catalog of tiered storage"};
   ArchiveRoutine upload{context, {}, "cannot upload to tiered storage; keeping the segments"};
   ArchiveRoutine cleanup{context, kCleanupInterval, "cannot remove expired data from tiered storage"};
+  Duration distrust{};
+  MonoTime distrusted_until{};
+  std::atomic<UploadHealth> upload_health{UploadHealth::kUnknown};
   std::atomic<int> verifications{0};
   Lifetime lifetime;
 };
@@ -115,7 +156,8 @@ void TieredStore::Poll() {
   parts_->reader.Poll();
   parts_->context.executor.Post([&parts = *parts_] {
     parts.catalog.Poll(parts.writer.Refresh());
-    if (!parts.context.catalogs.exists()) return;
+    if (!parts.context.catalogs.exists()) return parts.upload_health.store(UploadHealth::kUnknown);
+    parts.UpdateUploadHealth();
     parts.access.Poll(CheckBucket(parts.context));
     // A slave's run does nothing but clear the error that it had as master.
     if (!parts.writer.leading()) parts.upload.EndBackoff();
@@ -214,6 +256,10 @@ std::optional<WallTime> TieredStore::StoreTimeAt(const QueueKey& queue, QueueOff
 bool TieredStore::LacksUnarchivedSegments() const {
   const LogOffset log_min = deps_.commit_log.min();
   return deps_.catalogs.exists() && deps_.catalogs.newest()->end < log_min;
+}
+
+UploadHealth TieredStore::upload_health() const {
+  return parts_ == nullptr ? UploadHealth::kUnknown : parts_->upload_health.load();
 }
 
 QueueTiers TieredStore::TiersOf(const QueueKey& queue) const {

@@ -41,6 +41,7 @@ class TieredStore final : public Archive {
   void Poll() override;
   void Stop() override;
   bool LacksUnarchivedSegments() const override;
+  UploadHealth upload_health() const override;
   QueueTiers TiersOf(const QueueKey& queue) const override;
   void WhenFetched(const QueueKey& queue, QueueOffset from, Completion<Done> done) override;
   void OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary,

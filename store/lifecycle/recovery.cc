@@ -10,6 +10,7 @@
 #include "store/api/inner_batch.h"
 #include "store/api/store_files.h"
 #include "store/log/flush_mark.h"
+#include "store/log/log_search.h"
 #include "store/log/segment_file.h"
 #include "store/queue/unit_checker.h"
 
@@ -100,6 +101,7 @@ Result<Recovery::Outcome> Recovery::Run() {
     if (Status s = StartFromFiles(); !s.ok()) return s;
   }
   if (Status s = FinishDeletions(); !s.ok()) return s;
+  if (Status s = RewriteUnflushedTail(); !s.ok()) return s.Annotate("recovery");
   out_.report.scan_begin = scan_begin_;
   LogTail tail({deps_.files, deps_.clock, deps_.log, deps_.options, deps_.commit_log, out_.crc_ranges},
                evidence_, scan_begin_);
@@ -206,15 +208,30 @@ std::optional<LogOffset> Recovery::FindConflictingRecord(const MessageView& reco
 
 Status Recovery::LoadEvidence(const Result<ExactCheckpoint>& exact) {
   evidence_.crashed = !out_.report.clean_shutdown;
-  evidence_.may_have_lost_power =
-      evidence_.crashed && !IsSameBoot(deps_.files, deps_.options.root, deps_.boot_id);
   evidence_.flushed_time_ms = out_.apache_checkpoint.physic_time_ms;
+  // The kernel may drop the pages that a failed sync has not written.
+  const bool failed = ToEpochMillis(deps_.failed_at) >= std::max<int64_t>(1, evidence_.flushed_time_ms);
+  evidence_.may_have_lost_power =
+      evidence_.crashed && (failed || !IsSameBoot(deps_.files, deps_.options.root, deps_.boot_id));
   if (exact.ok() && exact->IsSupersededBy(out_.apache_checkpoint)) return {};
   const auto mark = FlushMark::Load(deps_.files, deps_.options.root);
   if (!mark.ok()) return mark.status();
   evidence_.clears_tail = exact.ok() || mark->value > 0;
   evidence_.flushed = std::max(*mark, exact.ok() ? exact->dispatched : LogOffset{0});
   return {};
+}
+
+// After a failed sync, Linux keeps the unwritten pages readable but marks them clean, so another sync skips
+// them. The process may have died before it could record the failure, so this follows every crash.
+Status Recovery::RewriteUnflushedTail() {
+  if (!evidence_.crashed || !evidence_.clears_tail) return {};
+  const LogOffset from = std::max(evidence_.flushed, scan_begin_);
+  const auto end = EndOfNonZeroBytes(deps_.commit_log, from);
+  if (!end.ok()) return end.status();
+  // A record can end in zeros, which the next page may hold.
+  constexpr int64_t kPageBytes = 4096;
+  const Status rewritten = *end > from ? deps_.commit_log.Rewrite(from, *end + kPageBytes) : Status();
+  return rewritten.code() == StatusCode::kResourceExhausted ? Status() : rewritten;
 }
 
 bool Recovery::IsStale(const ExactCheckpoint& exact) {

@@ -42,7 +42,8 @@ class Recovery final {
     DeletedTopics& deleted;
     DeletedTopics& purged;
     QueueBuilder& builder;
-    std::string boot_id;  // Of this machine. Empty if unknown.
+    std::string boot_id;   // Of this machine. Empty if unknown.
+    WallTime failed_at{};  // When the store last failed, as far as that was recorded.
   };
   explicit Recovery(Dependencies deps) : deps_(deps) {}
 
@@ -63,6 +64,7 @@ class Recovery final {
   // Returns true if the exact checkpoint was used.
   Result<bool> TryExactCheckpoint(const Result<ExactCheckpoint>& exact);
   Status LoadEvidence(const Result<ExactCheckpoint>& exact);
+  Status RewriteUnflushedTail();
   bool IsStale(const ExactCheckpoint& exact);
   Status StartFromFiles();
   Status BeginRebuild();

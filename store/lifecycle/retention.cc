@@ -325,7 +325,7 @@ Status Retention::SaveLoss() {
   return saved;
 }
 
-bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
+bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest, bool outdated_listeners) {
   if (announced_segment_.lock() != oldest) {
     announced_segment_ = oldest;
     release_lifetime_.Renew();
@@ -338,7 +338,7 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest) {
     // Even on a full disk, the listeners get a chance to report that they have nothing in it.
     return listeners_.empty();
   }
-  if (pending_releases_ == 0) return true;
+  if (pending_releases_ == 0 || outdated_listeners) return true;
   // A corrupt message keeps the services from copying the intact ones, which a repair can still save.
   if (!reserve_exhausted_ || deps_.has_read_failure()) return false;
   // The operator prefers rejected sends to a loss. Pending messages outlive their segment's retention time,
@@ -383,47 +383,69 @@ Progress Retention::DeleteSegment() {
   }
   const std::shared_ptr<SegmentFile> oldest = segments->front();
   const CatalogLog::Bounds archive = deps_.catalogs.Durable();
-  const bool awaits_upload = deps_.catalogs.tiering() && oldest->end() > archive.archived_end &&
-                             !BugInjected(Bug::kDeleteUnarchived);
-  const bool replaced = IsReplacedByArchive(*oldest, archive.archived_end);
-  const bool replaced_under_pressure = replaced && nearly_full_;
+  if (oldest->end() >= archive.keep_from) return Progress::kIdle;
+  const bool stranded = IsStranded(*oldest);
   const bool may_force = rules_.Get()->delete_unexpired;  // It may have changed since the disk was checked.
-  const bool forced = (may_force && pressure_ == Pressure::kDeleteOldest) || replaced_under_pressure;
-  if (oldest->end() >= archive.keep_from || (awaits_upload && !forced)) return Progress::kIdle;
-  const bool over_size_limit = !awaits_upload && ExceedsSizeLimit(*oldest);
-  const bool may_delete_expired = pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || IsDeleteHour();
-  if (!over_size_limit && !forced && !(may_delete_expired && IsExpired(*oldest))) return Progress::kIdle;
-  // Any tenant can make an archived topic hold the log, by sending to one of its light queues.
-  const bool overrides_topics = nearly_full_ && (may_force || oldest->end() <= archive.archived_end);
-  if (!over_size_limit && !overrides_topics && IsHeldByTopic(*oldest)) return Progress::kIdle;
-  if (!IsCheckpointed(oldest->end()) || !IsReleased(oldest)) return Progress::kIdle;
+  const DiskFacts disk{nearly_full_, may_force, may_force && pressure_ == Pressure::kDeleteOldest};
+  const DeletionVerdict verdict = JudgeSegment(FactsOf(*oldest, archive.archived_end, stranded), disk);
+  const bool follows_leader = stranded && verdict != DeletionVerdict::kForced;
+  if (verdict == DeletionVerdict::kKeep || !IsCheckpointed(oldest->end()) ||
+      !IsReleased(oldest, follows_leader))
+    return Progress::kIdle;
   --deletions_left_;
-  const bool early = !over_size_limit && forced && !replaced && (awaits_upload || !IsExpired(*oldest));
   if (pending_releases_ > 0) RecordLoss(oldest->end());
   if (Status s = deps_.commit_log.DeleteOldestSegment(); !s.ok()) {
     deps_.log.Error("cannot delete an old log file", {{"status", s.ToString()}});
     return Progress::kIdle;
   }
   if (!loss_saved_) (void)SaveLoss();  // Before appends take the space.
-  const auto holder = deps_.topics.HolderBelow(oldest->end());
-  if (holder) {
-    deps_.topics.CountOverride();
-    deps_.log.Warn(
-        "deleted a log file before a topic's reserve.time had passed",
-        {{"file", oldest->path()},
-         {"topic", *holder},
-         {"reason", over_size_limit ? "the log exceeds retentionBytes" : "the disk is nearly full"}});
+  if (follows_leader && pending_releases_ > 0) {
+    deps_.repairs.Record(RepairKind::kFullDisk,
+                         StrCat("its disk was full, so it deleted ", oldest->path(), " like its master"));
   }
-  if (early) {
-    deps_.log.Warn("deleted an unexpired log file: the disk is nearly full",
-                   {{"file", oldest->path()}, {"disk", DescribeSpace()}});
-  } else {
-    deps_.log.Info("deleted an old log file", {{"file", oldest->path()}});
-  }
+  const bool overrode_topic = ReportDeletion(*oldest, verdict);
   trim_task_.Signal();
   // Under disk pressure, check the disk again after each deletion.
-  if ((forced || holder) && !over_size_limit) return Progress::kIdle;
-  return Progress::kMore;
+  const bool routine = verdict == DeletionVerdict::kExpired && !disk.must_force && !overrode_topic;
+  return routine || verdict == DeletionVerdict::kOverSize ? Progress::kMore : Progress::kIdle;
+}
+
+bool Retention::IsStranded(const SegmentFile& segment) const {
+  return segment.end() <= leader_.Get()->log_begin && deps_.role() == LogRole::kFollower &&
+         (reserve_exhausted_ || deps_.write_state.paused());
+}
+
+SegmentFacts Retention::FactsOf(const SegmentFile& segment, LogOffset archived_end, bool stranded) const {
+  // Such a follower has an outdated catalog, and does not learn that the messages of a topic have expired.
+  if (stranded) archived_end = std::max(archived_end, leader_.Get()->archived_end);
+  const bool archived = segment.end() <= archived_end;
+  const bool may_delete_expired =
+      pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || stranded || IsDeleteHour();
+  return {.expired = may_delete_expired && IsExpired(segment),
+          .over_size = ExceedsSizeLimit(segment),
+          .held_by_topic = !stranded && IsHeldByTopic(segment),
+          .awaits_upload = deps_.catalogs.tiering() && !archived && !BugInjected(Bug::kDeleteUnarchived),
+          .archived = archived,
+          .replaced = IsReplacedByArchive(segment, archived_end)};
+}
+
+bool Retention::ReportDeletion(const SegmentFile& segment, DeletionVerdict verdict) {
+  const auto holder = deps_.topics.HolderBelow(segment.end());
+  if (holder) {
+    deps_.topics.CountOverride();
+    const bool over_size = verdict == DeletionVerdict::kOverSize;
+    deps_.log.Warn("deleted a log file before a topic's reserve.time had passed",
+                   {{"file", segment.path()},
+                    {"topic", *holder},
+                    {"reason", over_size ? "the log exceeds retentionBytes" : "the disk is nearly full"}});
+  }
+  if (verdict == DeletionVerdict::kForced) {
+    deps_.log.Warn("deleted an unexpired log file: the disk is nearly full",
+                   {{"file", segment.path()}, {"disk", DescribeSpace()}});
+  } else {
+    deps_.log.Info("deleted an old log file", {{"file", segment.path()}});
+  }
+  return holder.has_value();
 }
 
 // The dispatch executor writes the queue files, so a removal there cannot race with a new message. Trimming

@@ -17,8 +17,10 @@
 #include "common/env/log.h"
 #include "common/env/log_throttle.h"
 #include "store/api/message_store.h"
+#include "store/api/self_repair.h"
 #include "store/index/key_index.h"
 #include "store/lifecycle/checkpointer.h"
+#include "store/lifecycle/deletion_rules.h"
 #include "store/lifecycle/topic_expiry.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
@@ -40,7 +42,8 @@ namespace orbitmq::store {
 //
 // With tiered storage, only the deletion above disk_ratio_force removes a segment before its upload. Archived
 // segments are deleted above that ratio even if delete_unexpired is off, unless light queues need them.
-// With delete_unexpired off, even an exhausted reserve does not override the listeners.
+// With delete_unexpired off, even an exhausted reserve does not override the listeners, except on a follower
+// whose leader has dropped the segment.
 //
 // Threads: the disk executor. A deletion delays appends only if they need the next segment, which the same
 // executor creates.
@@ -59,6 +62,7 @@ class Retention final {
     CatalogLog& catalogs;
     Checkpointer& checkpointer;
     WriteState& write_state;
+    SelfRepair& repairs;
     const StoreOptions& options;
     Task on_space_available;  // Retries the writes that were waiting for disk space.
     std::function<LogRole()> role;
@@ -76,6 +80,8 @@ class Retention final {
   void SetRules(RetentionRules rules);
   // See MessageStore::AddDeletionListener.
   void AddListener(DeletionListener listener) { listeners_.push_back(std::move(listener)); }
+  // See ReplicatedLog::SetLeaderRetention. Threads: one at a time.
+  void SetLeader(const LeaderRetention& leader) { leader_.Set(leader); }
   // Whether `bytes` is negligible, or adding it keeps the root's disk within disk_ratio_max.
   bool HasSpaceFor(int64_t bytes) const;
   // Usage of the log's disk, and of the disk with queues, index and config files.
@@ -90,7 +96,8 @@ class Retention final {
   LogUsage Usage() const;
   // Threads: any.
   LogCoverage coverage() const {
-    return {std::max(retained_from_.load(), deps_.commit_log.min()), lost_below_.load()};
+    return {std::max(retained_from_.load(), deps_.commit_log.min()), lost_below_.load(),
+            deps_.catalogs.newest()->end};
   }
 
  private:
@@ -116,11 +123,16 @@ class Retention final {
   bool nearly_full_ = false;  // At the last check, the disk was above disk_ratio_force or disk_ratio_reject.
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
+  // Whether this is a full follower whose leader has dropped the segment.
+  bool IsStranded(const SegmentFile& segment) const;
+  SegmentFacts FactsOf(const SegmentFile& segment, LogOffset archived_end, bool stranded) const;
+  // Returns whether the segment had unexpired messages of a topic with its own retention time.
+  bool ReportDeletion(const SegmentFile& segment, DeletionVerdict verdict);
   bool IsExpired(const SegmentFile& segment) const;
   // Whether the queue units of the log below `end` are on the disk. If not, requests a checkpoint.
   bool IsCheckpointed(LogOffset end);
   // Whether every listener has released the segment, or the disk is too full to wait for them.
-  bool IsReleased(const std::shared_ptr<SegmentFile>& oldest);
+  bool IsReleased(const std::shared_ptr<SegmentFile>& oldest, bool outdated_listeners);
   int64_t SizeLimit() const;  // retention_bytes, or 0 while it does not apply.
   // Whether the log has at least SizeLimit() bytes after this segment.
   bool ExceedsSizeLimit(const SegmentFile& segment) const;
@@ -136,6 +148,7 @@ class Retention final {
 
   Dependencies deps_;
   SnapshotCell<RetentionRules> rules_;
+  SnapshotCell<LeaderRetention> leader_;
   std::atomic<double> log_used_ratio_{0};
   std::atomic<double> root_used_ratio_{0};
   std::atomic<double> limited_ratio_{0};

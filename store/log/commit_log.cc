@@ -134,6 +134,21 @@ void CommitLog::WarnScratchInside(const Status& why) {
             {{"directory", directory_}, {"error", why.ToString()}});
 }
 
+Status CommitLog::Rewrite(LogOffset from, LogOffset to) {
+  constexpr int64_t kChunkBytes = int64_t{1} << 20;
+  std::string chunk;
+  for (const auto all = segments(); const auto& segment : *all) {
+    const LogOffset end = std::min(to, segment->end());
+    for (LogOffset at = std::max(from, segment->begin()); at < end; at += kChunkBytes) {
+      chunk.resize(static_cast<size_t>(std::min(end - at, kChunkBytes)));
+      if (Status s = segment->Read(at, chunk); !s.ok()) return s;
+      const std::string_view pieces[] = {chunk};
+      if (Status s = segment->Write(at, pieces); !s.ok()) return s;
+    }
+  }
+  return {};
+}
+
 Status CommitLog::TruncateInPlace(LogOffset end) {
   Segments kept;
   std::vector<std::shared_ptr<SegmentFile>> dropped;

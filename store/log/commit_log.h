@@ -39,6 +39,8 @@ class CommitLog final {
   // file's size is not segment_bytes. Only the last file may be shorter, because a crash can interrupt its
   // creation; it is extended to the full size.
   Status Load();
+  // Writes the bytes in [from, to) again, unchanged, so that the next sync takes them to the disk.
+  Status Rewrite(LogOffset from, LogOffset to);
   // Deletes the segments after `end` and zeroes the rest of the segment that contains it.
   Status TruncateInPlace(LogOffset end);
   // Initializes the watermarks: the next byte is written at `end`, and dispatch resumes at `dispatched` (at

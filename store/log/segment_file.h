@@ -25,7 +25,7 @@ std::optional<int64_t> ParseOffsetFileName(std::string_view name);
 // read-only mapping, which is created on first use and kept until Unmap. Bytes held by readers stay valid
 // after Unmap and after the file is deleted.
 //
-// Threads: any, except that only one thread writes at a time.
+// Threads: any, except that concurrent writes must not overlap.
 class SegmentFile final {
  public:
   // Creates a sparse file of the full size and syncs it and its directory entry, after which fdatasync is

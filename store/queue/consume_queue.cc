@@ -276,6 +276,16 @@ Status ConsumeQueue::WriteOut(UnsyncedFiles& unsynced) {
   return {};
 }
 
+Status ConsumeQueue::Overwrite(int64_t from, std::string_view units, UnsyncedFiles& unsynced) {
+  {
+    const MutexLock lock(mutex_);
+    if (removed_ || files_expired_ || from >= written_) return {};
+    units = units.substr(0, static_cast<size_t>((written_ - from) * files_.unit_bytes));
+    oldest_log_offset_ = -1;
+  }
+  return directory().WriteUnits(from, units, unsynced);
+}
+
 bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
   {
     const MutexLock lock(mutex_);

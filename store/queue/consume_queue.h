@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/ids.h"
@@ -102,6 +103,10 @@ class ConsumeQueue final {
 
   // Writes the tail to the files. On failure it stays in memory for a retry.
   Status WriteOut(UnsyncedFiles& unsynced);
+
+  // Replaces the encoded units from number `from` on, as far as the files hold them. Threads: the dispatch
+  // executor.
+  Status Overwrite(int64_t from, std::string_view units, UnsyncedFiles& unsynced);
 
   // Returns the bounds for a checkpoint and re-arms bounds_became_dirty. nullopt if the queue was removed.
   std::optional<QueueBounds> TakeDirtyBounds();

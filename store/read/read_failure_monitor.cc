@@ -22,6 +22,10 @@ void ReadFailureMonitor::Report(const QueueKey& queue, QueueOffset at, const Sta
     logs = log_throttle_.Allows(deps_.clock);
     // A lack of file descriptors comes from load, which would follow the master role.
     begins = ExhaustedResourceOf(why) == ExhaustedResource::kNone && !std::exchange(monitoring_, true);
+    if (begins) {
+      queue_ = queue;
+      at_ = at;
+    }
   }
   if (logs) {
     deps_.log.Error("cannot read a queued record; consumers will retry", {{"topic", queue.topic},
@@ -29,7 +33,7 @@ void ReadFailureMonitor::Report(const QueueKey& queue, QueueOffset at, const Sta
                                                                           {"queue_offset", at.value},
                                                                           {"status", why.ToString()}});
   }
-  if (begins) (void)deps_.executor.Post([this, queue, at] { ReadAgainAfter(kFirstRereadDelay, queue, at); });
+  if (begins) (void)deps_.executor.Post([this] { ReadAgainAfter(kFirstRereadDelay); });
 }
 
 void ReadFailureMonitor::WarnOfTagsCode(const QueueKey& queue, QueueOffset at) {
@@ -41,13 +45,21 @@ void ReadFailureMonitor::WarnOfTagsCode(const QueueKey& queue, QueueOffset at) {
                  {{"topic", queue.topic}, {"queue", queue.queue_id}, {"queue_offset", at.value}});
 }
 
-void ReadFailureMonitor::ReadAgainAfter(Duration delay, const QueueKey& queue, QueueOffset at) {
+void ReadFailureMonitor::ReadAgainAfter(Duration delay) {
+  QueueKey queue;
+  QueueOffset at;
+  {
+    const MutexLock lock(mutex_);
+    queue = queue_;
+    at = at_;
+  }
   timer_ = deps_.executor.PostAt(deps_.clock.Monotonic() + delay, [this, queue, at] {
     Status failure = deps_.read(queue, at);
     if (!failure.ok()) {
       failure = {failure.code(), StrCat("cannot read offset ", at.value, " of queue ", queue.queue_id, " of ",
                                         queue.topic, ": ", failure.text())};
-      ReadAgainAfter(kRereadInterval, queue, at);
+      ReadAgainAfter(kRereadInterval);
+      deps_.on_lasting_failure(queue, at);
     }
     const MutexLock lock(mutex_);
     monitoring_ = !failure.ok();

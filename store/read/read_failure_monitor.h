@@ -21,12 +21,17 @@ class ReadFailureMonitor final {
   struct Dependencies {
     Clock& clock;
     Logger& log;
-    Executor& executor;                                        // May block.
-    std::function<Status(const QueueKey&, QueueOffset)> read;  // Returns QueueSlice::failure.
+    Executor& executor;                                                    // May block.
+    std::function<Status(const QueueKey&, QueueOffset)> read;              // Returns QueueSlice::failure.
+    std::function<void(const QueueKey&, QueueOffset)> on_lasting_failure;  // After each such read that fails.
   };
   explicit ReadFailureMonitor(Dependencies deps) : deps_(std::move(deps)) {}
 
   void Report(const QueueKey& queue, QueueOffset at, const Status& why);
+  // Call after a repair. Threads: the executor.
+  void ReadAgainNow() {
+    if (has_failure()) ReadAgainAfter(Duration(0));
+  }
   // For a unit whose tags code differs from its record. Readers go by the record, so this only logs.
   void WarnOfTagsCode(const QueueKey& queue, QueueOffset at);
   // See MessageStore::readable.
@@ -41,12 +46,14 @@ class ReadFailureMonitor final {
   }
 
  private:
-  void ReadAgainAfter(Duration delay, const QueueKey& queue, QueueOffset at);
+  void ReadAgainAfter(Duration delay);
 
   Dependencies deps_;
   Timer timer_;  // Owned by the executor.
   mutable Mutex mutex_;
   LogThrottle log_throttle_ ORBITMQ_GUARDED_BY(mutex_);
+  QueueKey queue_ ORBITMQ_GUARDED_BY(mutex_);  // These two name the monitored message.
+  QueueOffset at_ ORBITMQ_GUARDED_BY(mutex_);
   bool monitoring_ ORBITMQ_GUARDED_BY(mutex_) = false;
   Status lasting_failure_ ORBITMQ_GUARDED_BY(mutex_);
 };

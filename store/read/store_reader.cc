@@ -173,9 +173,11 @@ struct StoreReader::Scan {
 
 StoreReader::StoreReader(Dependencies deps)
     : deps_(deps),
-      failures_({deps.clock, deps.log, deps.disk_executor, [this](const QueueKey& queue, QueueOffset at) {
+      failures_({deps.clock, deps.log, deps.disk_executor,
+                 [this](const QueueKey& queue, QueueOffset at) {
                    return Read({queue, at, {.messages_max = 1}, nullptr, ReadMode::kDisk})->failure;
-                 }}) {}
+                 },
+                 deps.on_unreadable}) {}
 
 std::optional<QueueSlice> StoreReader::Read(const ReadParams& params) const {
   const QueueOffset from = params.from;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -41,6 +42,8 @@ class StoreReader final {
     const QueueTable& queues;
     const KeyIndex& index;
     const StoreOptions& options;
+    // Called on the disk executor, every few seconds while a message stays unreadable.
+    std::function<void(const QueueKey&, QueueOffset)> on_unreadable;
   };
   explicit StoreReader(Dependencies deps);
   // Call before the first read.
@@ -68,6 +71,9 @@ class StoreReader final {
   std::optional<WallTime> StoreTimeOfRecordAt(LogOffset at) const;
   Status lasting_failure() const { return failures_.lasting_failure(); }
   bool has_failure() const { return failures_.has_failure(); }
+  // Call after a repair, on the disk executor.
+  void ReadFailedMessageAgain() { failures_.ReadAgainNow(); }
+  const CrcRanges& crc_ranges() const { return crc_ranges_at_startup_; }
 
  private:
   struct Scan;

@@ -314,4 +314,4 @@ class UnderApache(Mixed):
                 check('\n%d-' % epoch in history, 'the log is in an old epoch', history)
         # The broker did not witness these elections, so they may have been unclean.
         saved = read_store_file(self.orbitmq, 'config/consumerOffset.json')
-        check('fenceTable' in saved, 'the offsets are not fenced', saved)
+        check('queueFenceTable' in saved, 'the offsets are not fenced', saved)

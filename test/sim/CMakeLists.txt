@@ -23,6 +23,7 @@ orbitmq_program(NAME orbitmq_sim_run
     cluster.cc
     failover_load.cc
     failover_simulation.cc
+    sick_replicas.cc
     faults.cc
     feature_load.cc
     filter_simulation.cc
@@ -136,6 +137,12 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_failover LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --failover --seeds ${failover_seeds})
+set(healing_seeds 6..23)
+if(ORBITMQ_SANITIZE)
+  set(healing_seeds 6..11)
+endif()
+orbitmq_script_test(NAME sim_healing LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --healing --seeds ${healing_seeds})
 set(feature_seeds 1..14)
 set(secured_seeds 15..18)
 if(ORBITMQ_SANITIZE)

@@ -24,7 +24,8 @@ enum class Scenario : uint8_t {
   kUsers,
   kUpgrade,
   kTiered,
-  kLite
+  kLite,
+  kHealing
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.

@@ -2,6 +2,7 @@
 #include "test/sim/failover_simulation.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,7 @@
 #include "test/sim/checkers/replica.h"
 #include "test/sim/failover_load.h"
 #include "test/sim/feature_load.h"
+#include "test/sim/sick_replicas.h"
 
 namespace orbitmq::sim {
 namespace {
@@ -39,8 +41,8 @@ net::AccessOptions AccessOf(FailoverScope scope) {
 class FailoverRun final {
  public:
   FailoverRun(const SimulationOptions& options, FailoverScope scope)
-      : all_features_(scope != FailoverScope::kLog),
-        two_copies_(options.seed % 3 != 0),
+      : all_features_(scope == FailoverScope::kAllFeatures || scope == FailoverScope::kSecured),
+        two_copies_(options.seed % 3 != 0 || scope == FailoverScope::kHealing),
         sync_flush_(options.seed % 3 != 2),
         world_(options.seed, AccessOf(scope)),
         random_(options.seed * 15'485'863 + 11),
@@ -51,6 +53,12 @@ class FailoverRun final {
     world_.log.EchoToStderr(options.trace);
     world_.history.seed = options.seed;
     MakeNodes(options.seed % 4 == 0 ? 5 : 3);
+    if (scope != FailoverScope::kHealing) return;
+    sick_.emplace(SickReplicas::Dependencies{world_, time_, random_, probe_, brokers_,
+                                             std::bind_front(&FailoverLoad::group, &*load_),
+                                             std::bind_front(&FailoverRun::Master, this)},
+                  options.seed);
+    for (auto& broker : brokers_) sick_->Configure(*broker);
   }
   ~FailoverRun() {
     for (Node* node : nodes_) node->Kill(SimEnv::Loss::kProcess);
@@ -61,10 +69,13 @@ class FailoverRun final {
     load_->StartPolling();
     bool live = AwaitHealthy();
     if (live) {
+      if (sick_) sick_->BeforeLoad();
       load_->Start(Master().address());
       if (all_features_) StartFeatures();
       time_.RunFor(seconds(1));
-      for (const MonoTime end = now() + kFaultPhase; now() < end && world_.history.findings.empty();) {
+      if (sick_) sick_->UnderLoad();
+      for (const MonoTime end = now() + kFaultPhase;
+           !sick_ && now() < end && world_.history.findings.empty();) {
         Fault();
         time_.RunFor(random_.Chance(1, 3) ? time_.Between(0, 200) : time_.Between(200, 2000));
       }
@@ -75,6 +86,7 @@ class FailoverRun final {
     report.summary = StrCat("failover ", sync_flush_ ? "sync " : "async ", two_copies_ ? "min2 " : "min1 ",
                             load_->Summary(), " faults ", fault_count_, " copies destroyed ",
                             destroyed_count_, " steps ", world_.scheduler.steps());
+    if (sick_) StrAppend(report.summary, " repair ", sick_->fault_name());
     if (features_) StrAppend(report.summary, features_->Summary(), admin_->Summary());
     return report;
   }
@@ -390,7 +402,7 @@ class FailoverRun final {
       node->host().disk.SlowLogWrites(Duration(0));
       node->host().disk.SetQuota(kAnyQuota);
       // Advance the clocks so that all timer messages fall due, even those stored while a clock was ahead.
-      if (!all_features_) node->host().skew = std::chrono::hours(2);
+      if (!all_features_ && !sick_) node->host().skew = std::chrono::hours(2);
       world_.scheduler.RunUntil(now() + Node::kStopTimeMax,
                                 [node] { return node->state() != Node::State::kStopping; });
       node->Start();
@@ -455,6 +467,7 @@ class FailoverRun final {
   Probe probe_;
   FailoverChecker checker_;
   ReplicaChecker replicas_;
+  std::optional<SickReplicas> sick_;  // Outlives the brokers, which use its bucket.
   std::vector<std::unique_ptr<NamesrvNode>> controllers_;
   std::vector<std::unique_ptr<BrokerNode>> brokers_;
   std::vector<Node*> nodes_;

@@ -14,6 +14,8 @@ enum class FailoverScope : uint8_t {
   kAllFeatures,
   // Adds access control on every server. No address is trusted, and the applications are a normal user.
   kSecured,
+  // Like kLog, but with a single lasting fault on one replica, which it must repair (sick_replicas.h).
+  kHealing,
 };
 
 // Runs three brokers whose master is elected by three or five controllers embedded in NameServers, under load

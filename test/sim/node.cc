@@ -149,6 +149,21 @@ Status BrokerNode::StartProcess(SimEnv& env) {
   return {};
 }
 
+void BrokerNode::RestartWhenItExits() {
+  options_.request_exit = [this] {
+    auto stop = [this] {
+      Stop();
+      StartOnceDown();
+    };
+    world_.scheduler.PostAt(nullptr, world_.scheduler.now(), stop).Detach();
+  };
+}
+
+void BrokerNode::StartOnceDown() {
+  auto start = [this] { state() == State::kStopping ? StartOnceDown() : Start(); };
+  world_.scheduler.PostAt(nullptr, world_.scheduler.now() + std::chrono::seconds(2), start).Detach();
+}
+
 void BrokerNode::BeginStop(Completion<Done> done) { broker_->Shutdown(kBrokerStop, std::move(done)); }
 
 Status ClientNode::StartProcess(SimEnv& env) {

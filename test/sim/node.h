@@ -137,6 +137,8 @@ class BrokerNode final : public Node {
     options_.broker_id = id;
   }
   broker::BrokerOptions& options_for_next_start() { return options_; }
+  // From the next start on, the broker may exit by itself, and is then started again.
+  void RestartWhenItExits();
   bool sync_flush() const { return options_.flush_disk_type == store::FlushMode::kSync; }
 
  protected:
@@ -146,6 +148,8 @@ class BrokerNode final : public Node {
   void OnExited(bool power_lost) override { on_down_(*this, power_lost); }
 
  private:
+  void StartOnceDown();
+
   broker::BrokerOptions options_;
   DownListener on_down_;
   std::unique_ptr<broker::Broker> broker_;

@@ -150,9 +150,8 @@ class SimFile final : public File {
     view_->simulate_work(disk.random_.Between(20'000, 400'000) + disk.sync_extra_.count());
     if (disk.failing_syncs_ > 0) {
       --disk.failing_syncs_;
-      disk.CrashInode(*inode_,
-                      SimDisk::CrashMode::kMixed);  // Some pages were written, some dropped; the caller
-                                                    // cannot know which.
+      disk.CrashInode(*inode_, SimDisk::CrashMode::kMixed);
+      inode_->dirty_pages.clear();
       return {StatusCode::kIoError, "fdatasync " + path_ + ": Input/output error"};
     }
     inode_->MakeDurable();

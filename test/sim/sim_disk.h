@@ -30,7 +30,8 @@ namespace orbitmq::sim {
 //  - SlowLogWrites: adds latency to writes to the commit log. A call takes effect immediately and only delays
 //    its executor's next task, so this is what keeps written records unsynced for a while under SYNC_FLUSH.
 //  - FailReads: reads that do not use a mapping fail with EIO.
-//  - FailSyncs: fdatasync returns EIO and, as on Linux, the pages may or may not have been written.
+//  - FailSyncs: fdatasync returns EIO and, as on Linux, the pages may or may not have been written. They stay
+//    readable, but a later sync skips them unless they are written again.
 //  - SetSpaceLimit: writes and allocations past the limit return kResourceExhausted.
 //  - FlipBit: corrupts a durable page. For tests of scanners; the checkers of a live broker do not allow it.
 //

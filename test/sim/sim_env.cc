@@ -43,7 +43,7 @@ SimEnv::SimEnv(Scheduler& scheduler, SimNetwork& network, SimHost& host, SimLog&
     : scheduler_(scheduler),
       network_(network),
       host_(host),
-      clock_(scheduler, host.skew),
+      clock_(scheduler, host),
       logger_(scheduler, log, host.name + "#" + std::to_string(++host.incarnations)) {
   identity_.host_name = host.name;
   identity_.ip = host.ip;

@@ -23,6 +23,8 @@ class SimHost final {
   const std::string name;
   std::string ip;  // May change while no process runs.
   Duration skew;   // Wall clock offset; may jump while processes run.
+  // Whether the monotonic clock advances during a task's blocking calls, so that a process can time its disk.
+  bool clock_counts_work = false;
   SimDisk disk;
   int64_t incarnations = 0;
   int64_t boot_count = 0;
@@ -75,13 +77,15 @@ class SimEnv final : public Env {
  private:
   class SimClock final : public Clock {
    public:
-    SimClock(Scheduler& scheduler, const Duration& skew) : scheduler_(scheduler), skew_(skew) {}
-    MonoTime Monotonic() const override { return scheduler_.now(); }
+    SimClock(Scheduler& scheduler, const SimHost& host)
+        : scheduler_(scheduler), skew_(host.skew), counts_work_(host.clock_counts_work) {}
+    MonoTime Monotonic() const override { return counts_work_ ? scheduler_.now_in_task() : scheduler_.now(); }
     WallTime Wall() const override;
 
    private:
     Scheduler& scheduler_;
     const Duration& skew_;
+    const bool counts_work_;
   };
   class SimLogger final : public Logger {
    public:

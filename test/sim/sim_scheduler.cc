@@ -61,6 +61,10 @@ void Scheduler::SimulateWork(Duration time) {
   current_mutable_->busy_until = std::max(current_mutable_->busy_until, now_) + time;
 }
 
+MonoTime Scheduler::now_in_task() const {
+  return current_ == nullptr ? now_ : std::max(now_, current_->busy_until);
+}
+
 void Scheduler::DrainAndClose(const std::shared_ptr<RunQueue>& queue) {
   queue->open = false;
   if (current_ == queue.get()) return;  // Called from its own task: the remaining tasks run normally.

@@ -47,6 +47,8 @@ class Scheduler final {
   const RunQueue* current() const { return current_; }
   // Marks the running task's executor as busy for `time`, to model a blocking call.
   void SimulateWork(Duration time);
+  // now(), plus the work of the running task so far.
+  MonoTime now_in_task() const;
 
   // Runs the queue's pending tasks immediately and closes it (Executor::Stop).
   void DrainAndClose(const std::shared_ptr<RunQueue>& queue);

@@ -28,6 +28,7 @@ orbitmq_test(NAME store_test
     store_parts_test.cc
     index/key_query_test.cc
     lifecycle/corrupt_tail_test.cc
+    lifecycle/deletion_rules_test.cc
     lifecycle/zeros_in_properties_test.cc
     lifecycle/full_disk_start_test.cc
     lifecycle/missing_log_test.cc
@@ -39,6 +40,7 @@ orbitmq_test(NAME store_test
     log/record_crc_test.cc
     queue/corrupt_unit_test.cc
     queue/many_queues_test.cc
+    queue/queue_rebuild_test.cc
     read/cold_read_test.cc
     write/append_queue_test.cc
     write/padding_test.cc

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A message that is corrupt on one replica is delivered from another.
+// A message that is corrupt on one replica is delivered from another, and then replaced.
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -27,13 +27,16 @@ class CorruptReplicaTest : public ControllerModeTest {
     ASSERT_EQ(Send(Master(), 1, "other"), 1);
     RunSeconds(1);
   }
-  static void FlipBitOf(Node& node, std::string_view part) {
-    const std::string path = "/broker/commitlog/00000000000000000000";
+  static constexpr char kFirstSegment[] = "/broker/commitlog/00000000000000000000";
+  static std::string FirstSegmentOf(Node& node) {
     const auto view = node.host().disk.NewView([](int64_t) {});
-    const std::string log = ReadWholeFile(sim::SimDisk::FilesOf(*view), path, UINT32_MAX).value();
+    return ReadWholeFile(sim::SimDisk::FilesOf(*view), kFirstSegment, UINT32_MAX).value();
+  }
+  static void FlipBitOf(Node& node, std::string_view part) {
+    const std::string log = FirstSegmentOf(node);
     const size_t at =
         part == "Magic" ? log.rfind("\xDA\xA3\x20\xA7", log.find("VictimBody")) : log.find(part);
-    node.host().disk.FlipBit(path, at, 0);
+    node.host().disk.FlipBit(kFirstSegment, at, 0);
   }
   // Pulls like a consumer, and returns the first records that it gets.
   std::string Consume() {
@@ -59,7 +62,7 @@ INSTANTIATE_TEST_SUITE_P(Kinds, CorruptMessageTest,
                          testing::Combine(testing::Values("Magic", "VictimBody", "VictimTag"),
                                           testing::Values("Plain", "Delayed", "Timer")));
 
-TEST_P(CorruptMessageTest, Master_HandsOverToAnIntactReplica) {
+TEST_P(CorruptMessageTest, Master_HandsOverAndReplacesTheRecord) {
   const auto& [part, kind] = GetParam();
   SendVictim(kind);
   sim::BrokerNode& corrupt = Master();
@@ -67,11 +70,14 @@ TEST_P(CorruptMessageTest, Master_HandsOverToAnIntactReplica) {
   const std::string records = Consume();
   EXPECT_NE(records.find("VictimBody"), std::string::npos);
   EXPECT_NE(records.find("VictimTag"), std::string::npos);
-  EXPECT_NE(ReadFailureOf(corrupt), "");
-  EXPECT_EQ(ReadFailureOf(Master()), "");
+  RunSeconds(3);
+  for (auto& broker : brokers_) EXPECT_EQ(ReadFailureOf(*broker), "");
+  EXPECT_EQ(GroupState().in_sync_replicas.size(), 3u);
+  const auto end = static_cast<size_t>(LogEnd(corrupt));
+  EXPECT_TRUE(FirstSegmentOf(corrupt).substr(0, end) == FirstSegmentOf(Master()).substr(0, end));
 }
 
-TEST_F(CorruptReplicaTest, AllReplicasCorrupt_OneStaysMasterUntilTheMessageIsGone) {
+TEST_F(CorruptReplicaTest, AllReplicasCorrupt_OneStaysMasterAndAlerts) {
   SendVictim();
   for (auto& broker : brokers_) FlipBitOf(*broker, "VictimBody");
   EXPECT_EQ(Consume(), "");
@@ -81,12 +87,37 @@ TEST_F(CorruptReplicaTest, AllReplicasCorrupt_OneStaysMasterUntilTheMessageIsGon
   ASSERT_EQ(Send(Master(), 1), 1);
   RunSeconds(1);
   EXPECT_EQ(Pull(Master(), 1).code, 0);
-  ASSERT_EQ(CallForCode(Master().address(), Code::kPurgeTopic, proto::DeleteTopicRequestHeader{"T"}), 0);
-  RunSeconds(11);
-  for (auto& broker : brokers_) EXPECT_EQ(ReadFailureOf(*broker), "");
+  EXPECT_NE(ReadFailureOf(Master()), "");
 }
 
-TEST_P(CorruptMessageTest, NewReplica_CopiesOnlyAnIntactRecord) {
+TEST_F(CorruptReplicaTest, Restart_DoesNotForgetTheRecord) {
+  SendVictim();
+  RunSeconds(12);
+  sim::BrokerNode& corrupt = Master();
+  Kill(controller_);  // No handover, and so no repair.
+  FlipBitOf(corrupt, "VictimBody");
+  ASSERT_NE(Pull(corrupt, 0).code, 0);
+  RunSeconds(3);
+  Kill(corrupt);
+  corrupt.Start();
+  controller_.Start();
+  RunSeconds(10);
+  EXPECT_NE(FirstSegmentOf(corrupt).find("VictimBody"), std::string::npos);
+}
+
+TEST_F(CorruptReplicaTest, SlaveWithACorruptSizeField_IsNotTakenForDiverged) {
+  SendVictim();
+  RunSeconds(12);
+  sim::BrokerNode& slave = At(Slave().broker_address);
+  const std::string log = FirstSegmentOf(slave);
+  Kill(slave);
+  slave.host().disk.FlipBit(kFirstSegment, log.rfind("\xDA\xA3\x20\xA7", log.find("VictimBody")) - 1, 2);
+  slave.Start();
+  RunSeconds(10);
+  EXPECT_EQ(GroupState().in_sync_replicas.size(), 3u);
+}
+
+TEST_P(CorruptMessageTest, NewReplica_MakesTheMasterReplaceTheRecord) {
   const auto& [part, kind] = GetParam();
   SendVictim(kind);
   RunSeconds(12);
@@ -94,10 +125,10 @@ TEST_P(CorruptMessageTest, NewReplica_CopiesOnlyAnIntactRecord) {
   FlipBitOf(corrupt, part);
   sim::BrokerNode& fresh = AddBroker(4, "10.0.0.1:9878");
   fresh.Start();
-  RunSeconds(5);
-  EXPECT_EQ(QueueEnd(fresh), 0);
-  Kill(corrupt);
   RunSeconds(15);
+  EXPECT_EQ(GroupState().in_sync_replicas.size(), 4u);
+  const auto end = static_cast<size_t>(LogEnd(corrupt));
+  EXPECT_TRUE(FirstSegmentOf(corrupt).substr(0, end) == FirstSegmentOf(fresh).substr(0, end));
   ASSERT_EQ(Call(at_controller_, ElectMasterRequest(4)).code, 0);
   RunSeconds(1);
   EXPECT_NE(Pull(fresh, 0).JoinedBody().view().find("VictimBody"), std::string::npos);

@@ -104,6 +104,7 @@ TEST_F(OffsetFenceTest, Slave_EnforcesItsMastersFence) {
   Run(seconds(20));
   const proto::Command for_apache = caller_->CallWithoutHeader(RequestCode::kGetAllConsumerOffset);
   EXPECT_FALSE(BodyOf<proto::ConsumerOffsetSerializeWrapper>(for_apache).fence_table);
+  EXPECT_FALSE(BodyOf<proto::ConsumerOffsetSerializeWrapper>(for_apache).queue_fence_table);
   Stop();
   Run(seconds(3));
   leader_ = kSlave;
@@ -261,12 +262,14 @@ TEST_F(OffsetFenceTest, ConnectionThatPassedAnEarlierFence_IsFencedAgain) {
   }
 }
 
-TEST_F(OffsetFenceTest, DeletingTheInternalNames_KeepsTheFences) {
+TEST_F(OffsetFenceTest, FencesOfQueues_SurviveARestart_InStandardJson) {
   CrashAndGrow();
-  DeleteTopic("~");
-  caller_->Call(RequestCode::kDeleteSubscriptiongroup,
-                proto::DeleteSubscriptionGroupRequestHeader{std::string(OffsetFences::kQueueFences), true});
+  Stop();
+  Start(Master());
+  Run(seconds(1));
   EXPECT_EQ(ResumesAt(15, "broadcast"), 10);
+  const auto file = ReadWholeFile(broker_env_->files(), "/data/config/consumerOffset.json", 10'000);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, R"("queueFenceTable":{"T":{"0":10)", *file);
 }
 
 TEST_F(OffsetFenceTest, ApplicationThatInsists_IsServed) {

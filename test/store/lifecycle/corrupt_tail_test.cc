@@ -241,5 +241,22 @@ TEST_F(CorruptTailTest, QueueDirectoryWithoutFiles_StaysEmpty) {
   ExpectQueue("T", 0, {});
 }
 
+TEST_F(StoreTest, RestartAfterAFailedSync_TakesTheTailToTheDisk) {
+  options.segment_bytes = 64 << 10;
+  Open();
+  AppendMany(5, {});
+  RunFor(std::chrono::seconds(6));
+  disk().FailSyncs(1);
+  for (int i = 0; i < 10; ++i) Append({.body = std::string(4000, 'x')});
+  RunFor(std::chrono::seconds(1));
+  ASSERT_TRUE(store().writable().fatal());
+  Crash(Loss::kProcess);
+  Open();
+  ASSERT_EQ(Bodies("T", 0).size(), 15u);
+  Crash(Loss::kPower);
+  Open();
+  EXPECT_EQ(Bodies("T", 0).size(), 15u);
+}
+
 }  // namespace
 }  // namespace orbitmq::store

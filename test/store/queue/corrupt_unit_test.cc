@@ -145,6 +145,22 @@ TEST_P(CorruptUnitTest, Read_SkipsNothing) {
   });
 }
 
+TEST_P(CorruptUnitTest, UnreadableUnit_IsRebuiltFromTheLog) {
+  const auto check = [this](StoreHarness& copy) {
+    if (!Opens(copy)) return;
+    for (int i = 0; i < kRecords; ++i) {
+      const auto read = [&] { return copy.store().Read(queue(), OffsetOf(i), {.messages_max = 1}, nullptr); };
+      if (!read().failure.ok()) copy.RunFor(std::chrono::seconds(2));
+      const QueueSlice slice = read();
+      ASSERT_EQ(slice.record_count, 1) << "record " << i << ": " << slice.failure.ToString();
+      EXPECT_EQ(ReadRecordHead(slice.records[0].view())->log_offset, PositionOf(i));
+    }
+    EXPECT_TRUE(copy.store().readable().ok());
+  };
+  ForEachCorruption({0, 11}, check, Faults::kBits);
+  ForEachCorruption({2, 7, 11}, check, Faults::kSectors);
+}
+
 TEST_P(CorruptUnitTest, Read_WithATagFilter_SkipsNothingAtABadSector) {
   const auto check = [this](StoreHarness& copy) {
     if (Opens(copy)) ExpectNoneSkipped(copy, 0, kRecords, "B");

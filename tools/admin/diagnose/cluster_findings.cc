@@ -164,6 +164,19 @@ void ExamineDisk(const BrokerSnapshot& broker, FindingList& findings) {
   }
 }
 
+void ExamineRepairs(const BrokerSnapshot& broker, FindingList& findings) {
+  constexpr std::string_view kPrefix = "recentRepair_";
+  for (const auto& [key, detail] : broker.runtime) {
+    if (!key.starts_with(kPrefix)) continue;
+    const std::string kind = key.substr(kPrefix.size());
+    Warning(findings, LocationOf(broker), StrCat("automatic repair: ", Printable(detail, 1024)),
+            kind == "upload" ? "check this broker's access to the bucket, so that it can be master again"
+            : kind == "full_disk"
+                ? "give this replica as much disk space as the others"
+                : "check the disk and the kernel log (dmesg); replace the disk if this recurs");
+  }
+}
+
 void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
   std::map<std::string, std::string> versions;  // Maps each protocol version to one broker that runs it.
   for (const BrokerSnapshot& broker : snapshot.brokers) {
@@ -187,6 +200,7 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
 
     versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), LocationOf(broker));
     ExamineDisk(broker, findings);
+    ExamineRepairs(broker, findings);
     for (Finding& finding : ExamineTimers(ParseTimerStats(broker.runtime), LocationOf(broker))) {
       findings.push_back(std::move(finding));
     }

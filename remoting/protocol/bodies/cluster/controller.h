@@ -82,10 +82,17 @@ struct ElectedMasterHeader {
   std::optional<bool> had_three_in_sync{};
   // OrbitMQ extension, in every response to 1004: the format level of the controllers.
   std::optional<int32_t> format_level{};
+  // OrbitMQ extensions, in a response to 1004: the replica that must stand aside because of its slow disk,
+  // and these two fields of the master's BrokerStatusHeader.
+  std::optional<BrokerId> slow_broker_id{};
+  std::optional<int64_t> master_log_begin{};
+  std::optional<int64_t> master_archived_end{};
   ORBITMQ_FIELDS(ElectedMasterHeader, ORBITMQ_OPTIONAL(master_broker_id), ORBITMQ_OPTIONAL(master_address),
                  ORBITMQ_OPTIONAL(master_epoch), ORBITMQ_OPTIONAL(sync_state_set_epoch),
                  ORBITMQ_OPTIONAL(hand_over), ORBITMQ_OPTIONAL(unclean_epoch),
-                 ORBITMQ_OPTIONAL(had_three_in_sync), ORBITMQ_OPTIONAL(format_level))
+                 ORBITMQ_OPTIONAL(had_three_in_sync), ORBITMQ_OPTIONAL(format_level),
+                 ORBITMQ_OPTIONAL(slow_broker_id), ORBITMQ_OPTIONAL(master_log_begin),
+                 ORBITMQ_OPTIONAL(master_archived_end))
 };
 
 // CONTROLLER_REGISTER_BROKER (1003).
@@ -240,6 +247,11 @@ struct BrokerStatusHeader {
   // By this broker's rules, retention requires the log from this offset on. At least `log_begin`.
   std::optional<int64_t> retained_from{};
   int64_t log_begin_at_election = 0;  // Masters only.
+  int64_t archived_end = 0;           // Tiered storage needs no segment below this offset any more.
+  bool cannot_upload = false;         // Masters only: uploads to tiered storage keep failing.
+  bool reaches_archive = false;       // It could probably take over the uploads.
+  // The typical duration of its recent log syncs. Absent unless sends wait for them.
+  std::optional<int64_t> sync_micros{};
   // Slaves only: the time since the last contact with the master, or kMasterLost if the connection is closed.
   std::optional<int64_t> master_contact_age_millis{};
   std::string activity{};  // Slaves only: the current activity, if not normal replication.
@@ -255,7 +267,9 @@ struct BrokerStatusHeader {
                  ORBITMQ_OPTIONAL(log_begin_at_election), ORBITMQ_OPTIONAL(master_contact_age_millis),
                  ORBITMQ_OPTIONAL(activity), ORBITMQ_OPTIONAL(min_in_sync_replicas),
                  ORBITMQ_OPTIONAL(has_cluster_key), ORBITMQ_OPTIONAL(format_level_max),
-                 ORBITMQ_OPTIONAL(initial_format_level))
+                 ORBITMQ_OPTIONAL(initial_format_level), ORBITMQ_OPTIONAL(archived_end),
+                 ORBITMQ_OPTIONAL(cannot_upload), ORBITMQ_OPTIONAL(reaches_archive),
+                 ORBITMQ_OPTIONAL(sync_micros))
 };
 inline constexpr int64_t kMasterLost = INT32_MAX;
 // A value of `ineligible_reason` that the controller matches: the broker is shutting down and would not

@@ -36,12 +36,17 @@ struct ConsumerOffsetSerializeWrapper {
   std::optional<std::map<std::string, int64_t>> lmq_offset_table{};
   std::map<std::string, QueueOffsetMap> offset_table{};  // The key is "topic@group".
   std::optional<std::map<std::string, QueueOffsetMap>> pull_offset_table{};
+  // OrbitMQ extensions: the fences for groups without an offset, by topic, and their end in epoch
+  // milliseconds.
+  std::optional<std::map<std::string, QueueOffsetMap>> queue_fence_table{};
+  std::optional<int64_t> queue_fences_until{};
   // OrbitMQ extension: administrative offset resets that the consumer has not been notified of yet.
   std::optional<std::map<std::string, QueueOffsetMap>> reset_table{};
   ORBITMQ_FIELDS(ConsumerOffsetSerializeWrapper, ORBITMQ_OPTIONAL(begin_again_table),
                  ORBITMQ_OPTIONAL(data_version), ORBITMQ_OPTIONAL(fence_table),
                  ORBITMQ_OPTIONAL(group_topic_map), ORBITMQ_OPTIONAL(lmq_offset_table),
                  ORBITMQ_OPTIONAL(offset_table), ORBITMQ_OPTIONAL(pull_offset_table),
+                 ORBITMQ_OPTIONAL(queue_fence_table), ORBITMQ_OPTIONAL(queue_fences_until),
                  ORBITMQ_OPTIONAL(reset_table))
 };
 

@@ -150,6 +150,9 @@ TEST(Doctor, DiskClockAndVersionProblems_AreReported) {
   snapshot = HealthyCluster();
   snapshot.brokers[1].runtime["storeReadFailure"] = "cannot read offset 4";
   EXPECT_EQ(FindingsText(snapshot), "E a 10.0.0.2:10911: cannot read offset 4\n");
+  snapshot = HealthyCluster();
+  snapshot.brokers[1].runtime["recentRepair_record"] = "replaced a record";
+  EXPECT_EQ(FindingsText(snapshot), "W a 10.0.0.2:10911: automatic repair: replaced a record\n");
 }
 
 TEST(Doctor, DuplicateClientIds_AreReported) {
