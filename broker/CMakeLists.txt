@@ -75,9 +75,9 @@ orbitmq_module(NAME broker
     failover/promotion_time.cc
     failover/startup_log_check.cc
     failover/readiness.cc
+    failover/repair_agent.cc
     failover/replica_context.cc
     failover/role_machine.cc
-    failover/self_healing.cc
     failover/split_brain_detector.cc
     failover/static_role.cc
     message/admission.cc

@@ -70,7 +70,7 @@ void ElectedRole::Tick() {
   const MonoTime now = deps_.env.clock().Monotonic();
   loop_alive_at_.store(now);
   CheckIsolation(now);
-  healing_.Update(view_);
+  repairs_.Update(view_);
   PersistLogState();
   tick_ = deps_.loop.PostAt(now + kElectedRoleTickInterval, [this] { Tick(); });
 }
@@ -155,7 +155,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
        .is_master = ha.master,
        .lacks_unarchived =
            (ha.master || ha.slave.reached_master_end) && deps_.store.archive().LacksUnarchivedSegments(),
-       .slow_disk = healing_.has_slow_disk()});
+       .slow_disk = repairs_.has_slow_disk()});
   if (std::exchange(unfit_logged_, !details.ineligible_reason.empty()) != unfit_logged_ && unfit_logged_ &&
       !role_.stopping()) {
     deps_.env.log().Warn("this broker is unfit to be master", {{"reason", details.ineligible_reason}});
@@ -173,7 +173,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
   details.lacks_below = coverage.lost_below.value;
   details.retained_from = coverage.retained_from.value;
   details.archived_end = coverage.archived_end.value;
-  healing_.AddTo(details);
+  repairs_.AddTo(details);
   if (serves_slaves) details.log_begin_at_election = log_begin_at_election_.load().value;
   if (ha.master) return state;
   // After a truncation the tables refer to removed records until the master's tables have been copied.
@@ -207,7 +207,7 @@ void ElectedRole::UpdateView(const ControllerView& view) {
   }
   if (MayHaveBeenOutOfSync(view_, view)) maybe_unclean_epoch_ = view.epoch;
   view_ = view;
-  healing_.Update(view_);
+  repairs_.Update(view_);
   // An isolated slave that is elected must accept its own slaves before the next tick.
   if (IsElected() && deps_.role_view.isolated()) CheckIsolation(deps_.env.clock().Monotonic());
   ReplicaView group;
@@ -384,7 +384,7 @@ void ElectedRole::ServeSlaves(const ControllerView& view) {
          .on_ready = lifetime_.GuardOn(deps_.loop, [this, epoch = view.epoch] { OpenToClients(epoch); }),
          .confirmed = files_.Confirmed(deps_.store),
          .apache_controllers = view.apache_controllers,
-         .slow_replica = [this] { return healing_.slow_replica(); }});
+         .slow_replica = [this] { return repairs_.slow_replica(); }});
   }
 }
 

@@ -10,8 +10,8 @@
 #include "broker/failover/controller_link.h"
 #include "broker/failover/initial_groups.h"
 #include "broker/failover/master_health.h"
+#include "broker/failover/repair_agent.h"
 #include "broker/failover/replica_context.h"
-#include "broker/failover/self_healing.h"
 
 namespace orbitmq::broker {
 
@@ -86,7 +86,7 @@ class ElectedRole final : public RolePolicy {
   ElectionFiles& files_;
   DurableState& durable_;
   InitialGroups initial_groups_;
-  SelfHealing healing_{deps_};
+  RepairAgent repairs_{deps_};
   std::optional<store::TopicCommand> unfinished_topic_command_;  // Set by ReplayOffsets for OpenToClients.
   ControllerView view_;
   int32_t maybe_unclean_epoch_ = 0;    // Stands in for unclean_epoch under Apache's controllers.

@@ -96,7 +96,10 @@ std::optional<OffsetFences::QueueFences> OffsetFences::queue_fences() const {
 void OffsetFences::RestoreQueueFences(const proto::ConsumerOffsetSerializeWrapper& from) {
   if (from.queue_fence_table) {
     const MutexLock lock(mutex_);
-    if (!InReturnPeriod() && until_ms_.exchange(0) != 0) queue_ends_.clear();  // Those of an earlier period.
+    // Drop those of an earlier period. A slave copies the same period repeatedly, even if its clock
+    // disagrees.
+    const bool same_period = from.queue_fences_until == until_ms_.load();
+    if (!same_period && !InReturnPeriod() && until_ms_.exchange(0) != 0) queue_ends_.clear();
     for (const auto& [topic, queues] : *from.queue_fence_table) {
       for (const auto& [id, end] : queues) queue_ends_[topic][id] = end;
     }

@@ -50,7 +50,7 @@ class QueueRebuild final {
   LogOffset log_begin_;
   QueueOffset begin_;   // The first message to rebuild.
   int64_t first_unit_;  // Its unit number.
-  // The log is read from a record of the queue. Otherwise it may also hold those of a deleted namesake.
+  // The log is read from a record of the queue. Otherwise it may also hold a deleted topic's records.
   bool anchored_ = false;
   std::optional<QueueOffset> next_;  // The message after those in units_.
   std::string units_;

@@ -137,12 +137,12 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_failover LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --failover --seeds ${failover_seeds})
-set(healing_seeds 6..23)
+set(repair_seeds 6..23)
 if(ORBITMQ_SANITIZE)
-  set(healing_seeds 6..11)
+  set(repair_seeds 6..11)
 endif()
-orbitmq_script_test(NAME sim_healing LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
-  COMMAND orbitmq_sim_run --healing --seeds ${healing_seeds})
+orbitmq_script_test(NAME sim_repairs LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --repairs --seeds ${repair_seeds})
 set(feature_seeds 1..14)
 set(secured_seeds 15..18)
 if(ORBITMQ_SANITIZE)

@@ -25,7 +25,7 @@ enum class Scenario : uint8_t {
   kUpgrade,
   kTiered,
   kLite,
-  kHealing
+  kRepairs
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.

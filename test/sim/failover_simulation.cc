@@ -42,7 +42,7 @@ class FailoverRun final {
  public:
   FailoverRun(const SimulationOptions& options, FailoverScope scope)
       : all_features_(scope == FailoverScope::kAllFeatures || scope == FailoverScope::kSecured),
-        two_copies_(options.seed % 3 != 0 || scope == FailoverScope::kHealing),
+        two_copies_(options.seed % 3 != 0 || scope == FailoverScope::kRepairs),
         sync_flush_(options.seed % 3 != 2),
         world_(options.seed, AccessOf(scope)),
         random_(options.seed * 15'485'863 + 11),
@@ -52,8 +52,8 @@ class FailoverRun final {
         replicas_(world_, probe_) {
     world_.log.EchoToStderr(options.trace);
     world_.history.seed = options.seed;
-    MakeNodes(options.seed % 4 == 0 ? 5 : 3);
-    if (scope != FailoverScope::kHealing) return;
+    MakeNodes(options.seed % 4 == 0 ? 5 : 3, scope);
+    if (scope != FailoverScope::kRepairs) return;
     sick_.emplace(SickReplicas::Dependencies{world_, time_, random_, probe_, brokers_,
                                              std::bind_front(&FailoverLoad::group, &*load_),
                                              std::bind_front(&FailoverRun::Master, this)},
@@ -94,7 +94,7 @@ class FailoverRun final {
  private:
   MonoTime now() const { return world_.scheduler.now(); }
 
-  void MakeNodes(size_t controller_count) {
+  void MakeNodes(size_t controller_count, FailoverScope scope) {
     std::vector<Endpoint> controllers;
     std::string peers;
     std::string addresses;
@@ -107,7 +107,9 @@ class FailoverRun final {
     for (size_t i = 0; i < controller_count; ++i) {
       const std::string name = StrCat("n", i);
       controllers_.push_back(std::make_unique<NamesrvNode>(world_, NodeSpec{name, controllers[i].host, {}}));
-      controllers_.back()->EnableController({"sim", peers, name, "/controller"});
+      controller::ControllerOptions options{"sim", peers, name, "/controller"};
+      if (scope == FailoverScope::kRepairs) options.new_cluster_brokers = kBrokers;  // For format level 2.
+      controllers_.back()->EnableController(options);
       nodes_.push_back(controllers_.back().get());
     }
     std::vector<Endpoint> brokers;

@@ -15,7 +15,7 @@ enum class FailoverScope : uint8_t {
   // Adds access control on every server. No address is trusted, and the applications are a normal user.
   kSecured,
   // Like kLog, but with a single lasting fault on one replica, which it must repair (sick_replicas.h).
-  kHealing,
+  kRepairs,
 };
 
 // Runs three brokers whose master is elected by three or five controllers embedded in NameServers, under load

@@ -153,16 +153,17 @@ void SickReplicas::SlowDownSyncs() {
   if (!Await("still holds up the sends", 60, [this] { return !IsInSync(*victim_); })) return;
   const MonoTime until = deps_.world.scheduler.now() + deps_.time.Between(1000, 40'000);
   if (deps_.world.scheduler.RunUntil(until, [this] { return IsInSync(*victim_); }))
-    deps_.world.history.findings.Add("healing", "a replica with a slow disk has rejoined without need");
+    deps_.world.history.findings.Add("repairs", "a replica with a slow disk has rejoined without need");
   victim_->host().disk.SlowSyncs(Duration(0));
 }
 
 // The slave keeps a timer pending in its oldest segment, and never learns that it has been delivered.
 void SickReplicas::FillDisk() {
   victim_ = &AnySlave();
-  const auto send = [this](int body_bytes, std::string_view properties) {
-    proto::Command request = NumberedSend(0, "expiring", {});
-    request.body = {Bytes(std::string(static_cast<size_t>(body_bytes), 'x'))};
+  const auto send = [this](size_t body_bytes, std::string_view properties) {
+    SentMessage message;
+    message.body_bytes = body_bytes;
+    proto::Command request = NumberedSend(0, "expiring", message);
     request.ext.Set("properties", std::string(properties));
     Call(deps_.master(), std::move(request));
   };
@@ -170,7 +171,7 @@ void SickReplicas::FillDisk() {
     proto::CreateTopicRequestHeader topic{"expiring", "TBW102", 2, 2, 6};
     topic.attributes = "+reserve.time=1";
     if (Call(deps_.master(), proto::MakeRequest(proto::RequestCode::kUpdateAndCreateTopic, topic)).code != 0)
-      deps_.world.history.findings.Add("healing", "cannot create a topic with its own retention time");
+      deps_.world.history.findings.Add("repairs", "cannot create a topic with its own retention time");
   }
   send(100, "TIMER_DELAY_SEC\0011800\2");
   for (int i = 0; i < 150; ++i) send(20'000, "");
@@ -196,7 +197,7 @@ void SickReplicas::BlockUploads() {
   for (const auto& broker : deps_.brokers) bucket_.behavior.outages[broker->name()] = BucketFault::kFail;
   deps_.time.RunFor(std::chrono::seconds(30));
   if (deps_.group().master_epoch != epoch)
-    deps_.world.history.findings.Add("healing", "an outage of the bucket has caused an election");
+    deps_.world.history.findings.Add("repairs", "an outage of the bucket has caused an election");
   bucket_.behavior.outages.clear();
   deps_.time.RunFor(std::chrono::seconds(10));
 }
@@ -205,7 +206,7 @@ bool SickReplicas::Await(std::string_view what, int seconds_max, const std::func
   const MonoTime deadline = deps_.world.scheduler.now() + std::chrono::seconds(seconds_max);
   while (!done()) {
     if (deps_.world.scheduler.now() >= deadline) {
-      deps_.world.history.findings.Add("healing",
+      deps_.world.history.findings.Add("repairs",
                                        StrCat(victim_->name(), " ", what, " (", fault_name(), ")"));
       return false;
     }

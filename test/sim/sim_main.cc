@@ -53,7 +53,7 @@ constexpr std::pair<std::string_view, Scenario> kScenarioFlags[] = {
     {"--groups", Scenario::kGroups},     {"--leases", Scenario::kLeases},
     {"--users", Scenario::kUsers},       {"--upgrade", Scenario::kUpgrade},
     {"--tiered", Scenario::kTiered},     {"--lite", Scenario::kLite},
-    {"--healing", Scenario::kHealing}};
+    {"--repairs", Scenario::kRepairs}};
 
 constexpr char kUsage[] =
     "Usage: orbitmq_sim [--seeds 1..50] [--more-seeds 7,99] [--seed N [--trace]] [--repeat] [--bug NAME]\n"
@@ -68,7 +68,7 @@ constexpr char kUsage[] =
     "  --failover      simulate three brokers with an elected master\n"
     "  --features      like --failover, with all messaging features and admin changes\n"
     "  --secured       like --features, with access control on every server\n"
-    "  --healing       like --failover, with one sick replica that must repair itself\n"
+    "  --repairs       like --failover, with one sick replica that must repair itself\n"
     "  --groups        simulate two replica groups with retention, full disks, resets and stale routes\n"
     "  --leases        simulate gRPC push consumers behind a load balancer\n"
     "  --users         simulate a growing cluster whose users, quotas and cluster key change\n"
@@ -165,8 +165,8 @@ SimulationReport RunScenario(Scenario scenario, const SimulationOptions& options
       return RunFailoverSimulation(options, FailoverScope::kAllFeatures);
     case Scenario::kSecured:
       return RunFailoverSimulation(options, FailoverScope::kSecured);
-    case Scenario::kHealing:
-      return RunFailoverSimulation(options, FailoverScope::kHealing);
+    case Scenario::kRepairs:
+      return RunFailoverSimulation(options, FailoverScope::kRepairs);
     case Scenario::kGroups:
       return RunGroupSimulation(options);
     case Scenario::kLeases:

@@ -61,20 +61,15 @@ TEST_F(RetryDelayTest, Delayed_QueueIsUnreadableWhenDue_IsDeliveredAfterwards) {
   EXPECT_EQ(PullAll("T").size(), 1u);
 }
 
-TEST_F(RetryDelayTest, Delayed_CorruptQueueUnit_IsDeliveredAfterARepair) {
-  const auto flip_and_restart = [this] {
-    Stop();
-    for (const std::string& path : broker_host_.disk.Files()) {
-      if (path.find("/SCHEDULE_TOPIC_XXXX/") != std::string::npos) broker_host_.disk.FlipBit(path, 7, 0);
-    }
-    Start();
-    Run(seconds(10));
-  };
+TEST_F(RetryDelayTest, Delayed_CorruptQueueUnit_IsRebuiltAndDelivered) {
   Start();
   ASSERT_EQ(Send({.properties = "DELAY\0012\002"}).code, ResponseCode::kSuccess);
-  flip_and_restart();
-  ASSERT_EQ(PullAll("T").size(), 0u);
-  flip_and_restart();
+  Stop();
+  for (const std::string& path : broker_host_.disk.Files()) {
+    if (path.find("/SCHEDULE_TOPIC_XXXX/") != std::string::npos) broker_host_.disk.FlipBit(path, 7, 0);
+  }
+  Start();
+  Run(seconds(10));
   EXPECT_EQ(PullAll("T").size(), 1u);
 }
 

@@ -261,14 +261,14 @@ TEST(FirstOffsetInTest, OffsetsThatAProducerCanSet_DoNotCount) {
   EXPECT_FALSE(FirstOffsetIn(record, "%LMQ%q", 0));
 }
 
-TEST_F(StoreTest, ReadUnits_ZeroedUnit_IsReported) {
+TEST_F(StoreTest, ReadUnits_ZeroedUnit_IsRebuilt) {
   Open();
   AppendMany(2, {});
   Reopen();
   Overwrite("/store/consumequeue/T/0/" + OffsetFileName(0), 0, std::string(kUnitBytes, '\0'));
   EXPECT_TRUE(store().ReadUnits({"T", 0}, {0}, 2).empty());
   RunFor(std::chrono::seconds(2));
-  EXPECT_FALSE(store().readable().ok());
+  EXPECT_EQ(store().ReadUnits({"T", 0}, {0}, 2).size(), 2u);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/failover/self_healing.h"
+#include "broker/failover/repair_agent.h"
 
 #include <algorithm>
 #include <chrono>
@@ -24,7 +24,7 @@ constexpr Millis kRepeatedRestartDelay = std::chrono::minutes(5);
 
 }  // namespace
 
-void SelfHealing::Update(const ControllerView& view) {
+void RepairAgent::Update(const ControllerView& view) {
   CHECK_ON(deps_.loop);
   if (view.own_id == 0 || view.apache_controllers) return;
   const MonoTime now = deps_.env.clock().Monotonic();
@@ -53,7 +53,7 @@ void SelfHealing::Update(const ControllerView& view) {
 }
 
 // The median ignores both a single stall and a short lull.
-void SelfHealing::SampleSyncs(MonoTime now) {
+void RepairAgent::SampleSyncs(MonoTime now) {
   if (now - sync_totals_.time < kSyncSampleInterval) return;
   const Histogram& times = deps_.store.StageTimes(store::AppendStage::kSync);
   const SyncTotals before =
@@ -70,7 +70,7 @@ void SelfHealing::SampleSyncs(MonoTime now) {
   sync_micros_.store(means.size() < kSyncSamplesMin ? -1 : means[means.size() / 2]);
 }
 
-void SelfHealing::HandleStoreFailure(const Status& failure, MonoTime now) {
+void RepairAgent::HandleStoreFailure(const Status& failure, MonoTime now) {
   const auto request_exit = deps_.options.Get()->request_exit;
   if (!exit_at_) {
     store::SelfRepair& repairs = deps_.store.self_repair();
@@ -97,7 +97,7 @@ void SelfHealing::HandleStoreFailure(const Status& failure, MonoTime now) {
   request_exit();
 }
 
-void SelfHealing::AddTo(proto::BrokerStatusHeader& heartbeat) const {
+void RepairAgent::AddTo(proto::BrokerStatusHeader& heartbeat) const {
   if (const int64_t micros = sync_micros_.load(); micros >= 0) heartbeat.sync_micros = micros;
   const store::UploadHealth uploads = deps_.store.archive().upload_health();
   heartbeat.cannot_upload = uploads == store::UploadHealth::kFailing;

@@ -17,9 +17,9 @@ namespace orbitmq::broker {
 // the process after a store failure. EpochHandshake replaces corrupt records.
 //
 // Threads: the loop, except where noted.
-class SelfHealing final {
+class RepairAgent final {
  public:
-  explicit SelfHealing(const ReplicaDependencies& deps) : deps_(deps) {}
+  explicit RepairAgent(const ReplicaDependencies& deps) : deps_(deps) {}
 
   // Call it every second, and for each new view.
   void Update(const ControllerView& view);

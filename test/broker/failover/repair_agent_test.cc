@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The limits of automatic repairs. The simulator's --healing scenario covers each repair itself.
+// The limits of automatic repairs. The simulator's --repairs scenario covers each repair itself.
 #include <algorithm>
 #include <string>
 
@@ -8,9 +8,9 @@
 namespace orbitmq::broker {
 namespace {
 
-class SelfHealingTest : public ControllerModeTest {
+class RepairAgentTest : public ControllerModeTest {
  protected:
-  explicit SelfHealingTest(store::FlushMode flush = store::FlushMode::kSync) : ControllerModeTest(flush) {
+  explicit RepairAgentTest(store::FlushMode flush = store::FlushMode::kSync) : ControllerModeTest(flush) {
     for (auto& broker : brokers_) {
       Kill(*broker);
       broker->host().clock_counts_work = true;
@@ -37,14 +37,14 @@ class SelfHealingTest : public ControllerModeTest {
   }
 };
 
-TEST_F(SelfHealingTest, EquallySlowDisks_ChangeNothing) {
+TEST_F(RepairAgentTest, EquallySlowDisks_ChangeNothing) {
   const proto::ReplicasInfo before = GroupState();
   for (auto& broker : brokers_) broker->host().disk.SlowSyncs(Millis(100));
   EXPECT_EQ(SendForSeconds(60), 60);
   EXPECT_EQ(GroupState().sync_state_set_epoch, before.sync_state_set_epoch);
 }
 
-TEST_F(SelfHealingTest, SlowSlave_RejoinsWhileTheGroupNeedsIt) {
+TEST_F(RepairAgentTest, SlowSlave_RejoinsWhileTheGroupNeedsIt) {
   sim::BrokerNode& slow = At(Slave().broker_address);
   slow.host().disk.SlowSyncs(Millis(100));
   EXPECT_EQ(SendForSeconds(40), 40);
@@ -60,7 +60,7 @@ TEST_F(SelfHealingTest, SlowSlave_RejoinsWhileTheGroupNeedsIt) {
   EXPECT_FALSE(IsInSync(slow));
 }
 
-TEST_F(SelfHealingTest, SlowSlaveOfAnIdleGroup_IsNotLeftOutForever) {
+TEST_F(RepairAgentTest, SlowSlaveOfAnIdleGroup_IsNotLeftOutForever) {
   sim::BrokerNode& slow = At(Slave().broker_address);
   slow.host().disk.SlowSyncs(Millis(100));
   SendForSeconds(40);
@@ -69,7 +69,7 @@ TEST_F(SelfHealingTest, SlowSlaveOfAnIdleGroup_IsNotLeftOutForever) {
   EXPECT_TRUE(IsInSync(slow));
 }
 
-TEST_F(SelfHealingTest, SecondFailedSync_DelaysTheRestart) {
+TEST_F(RepairAgentTest, SecondFailedSync_DelaysTheRestart) {
   sim::BrokerNode& sick = At(Slave().broker_address);
   const int64_t first = sick.incarnation();
   ASSERT_EQ(Send(Master(), 1), 1);
@@ -85,11 +85,12 @@ TEST_F(SelfHealingTest, SecondFailedSync_DelaysTheRestart) {
   EXPECT_TRUE(IsInSync(sick));
 }
 
-TEST_F(SelfHealingTest, FullSlave_KeepsWhatItsMasterStillHas) {
+TEST_F(RepairAgentTest, FullSlave_KeepsWhatItsMasterStillHas) {
   sim::BrokerNode& master = Master();
   sim::BrokerNode& full = At(Slave().broker_address);
-  proto::Command timer = sim::NumberedSend(1, "T", {});
-  timer.body = {Bytes::Static("pending")};
+  sim::SentMessage message;
+  message.body_bytes = 100;
+  proto::Command timer = sim::NumberedSend(1, "T", message);
   timer.ext.Set("properties", "TIMER_DELAY_SEC\0011800\2");
   ASSERT_EQ(Call(master.address(), timer).code, 0);
   FillSegments();
@@ -103,7 +104,7 @@ TEST_F(SelfHealingTest, FullSlave_KeepsWhatItsMasterStillHas) {
 }
 
 // The share of the disk above diskSpaceWarningLevelRatio is the reserve for this.
-TEST_F(SelfHealingTest, FullGroup_RestartsAndDeletesItsExpiredSegments) {
+TEST_F(RepairAgentTest, FullGroup_RestartsAndDeletesItsExpiredSegments) {
   for (int i = 0; i < 5; ++i) FillSegments();
   for (auto& broker : brokers_)
     broker->host().disk.SetSpaceLimit(broker->host().disk.UsedBytes() * 107 / 100);
@@ -119,12 +120,12 @@ TEST_F(SelfHealingTest, FullGroup_RestartsAndDeletesItsExpiredSegments) {
   EXPECT_EQ(GroupState().in_sync_replicas.size(), 3u);
 }
 
-class AsyncSelfHealingTest : public SelfHealingTest {
+class AsyncRepairAgentTest : public RepairAgentTest {
  protected:
-  AsyncSelfHealingTest() : SelfHealingTest(store::FlushMode::kAsync) {}
+  AsyncRepairAgentTest() : RepairAgentTest(store::FlushMode::kAsync) {}
 };
 
-TEST_F(AsyncSelfHealingTest, FailedSync_CountsAsAPowerLoss) {
+TEST_F(AsyncRepairAgentTest, FailedSync_CountsAsAPowerLoss) {
   sim::BrokerNode& sick = At(Slave().broker_address);
   ASSERT_EQ(Send(Master(), 1), 1);
   FailLogSync(sick);
