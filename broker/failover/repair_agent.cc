@@ -43,8 +43,10 @@ void RepairAgent::Update(const ControllerView& view) {
       left_behind ? store::LeaderRetention{view.master_log_begin, view.master_archived_end}
                   : store::LeaderRetention{});
 
-  if (view.master == view.own_id && !view.hand_over) {
-    could_not_upload_ = deps_.store.archive().upload_health() == store::UploadHealth::kFailing;
+  if (view.master == view.own_id) {
+    // Uploads stop, and so no longer fail, during the handover.
+    could_not_upload_ = deps_.store.archive().upload_health() == store::UploadHealth::kFailing ||
+                        (could_not_upload_ && view.hand_over);
   } else if (std::exchange(could_not_upload_, false)) {
     repairs.Record(RepairKind::kUpload, "handed over, because it could not upload to tiered storage");
   }
