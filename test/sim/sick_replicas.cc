@@ -170,11 +170,13 @@ void SickReplicas::FillDisk() {
   if (deps_.random.Chance(1, 2)) {
     proto::CreateTopicRequestHeader topic{"expiring", "TBW102", 2, 2, 6};
     topic.attributes = "+reserve.time=1";
-    if (Call(deps_.master(), proto::MakeRequest(proto::RequestCode::kUpdateAndCreateTopic, topic)).code != 0)
-      deps_.world.history.findings.Add("repairs", "cannot create a topic with its own retention time");
+    const proto::Command request = proto::MakeRequest(proto::RequestCode::kUpdateAndCreateTopic, topic);
+    Await("has no topic with its own retention time", 5,
+          [&] { return Call(deps_.master(), request).code == 0; });
   }
   send(100, "TIMER_DELAY_SEC\0011800\2");
   for (int i = 0; i < 150; ++i) send(20'000, "");
+  deps_.time.RunFor(std::chrono::seconds(6));  // Only checkpointed segments can be deleted without any space.
   SimDisk& disk = victim_->host().disk;
   disk.SetSpaceLimit(disk.UsedBytes() + deps_.random.Below(300'000));
   Await("is still in sync on a full disk", 60, [&] {
