@@ -86,8 +86,10 @@ struct ArchiveReport {
 // of the bucket cannot make a master kFailing while a slave is still kReachable.
 enum class UploadHealth : uint8_t {
   kUnknown,
-  kFailing,    // This master's uploads have failed for 12 seconds.
-  kReachable,  // It has reached the archive in the last 10 seconds, and has not been kFailing for hours.
+  kFailing,  // This master's uploads have failed or hung for 12 seconds.
+  // It has reached the archive in the last 10 seconds, without an outage in the last 30, and has not been
+  // kFailing for hours.
+  kReachable,
 };
 
 enum class ArchiveChange : uint8_t {
@@ -135,7 +137,7 @@ class Archive {
   // and searches of the missing messages fail, and the Range of a queue without archived messages begins at
   // 0.
   virtual bool LacksUnarchivedSegments() const = 0;
-  // Updated by Poll. While a segment awaits its upload, slaves check the archive every few seconds.
+  // Updated by Poll. While a segment awaits its upload, replicas check the archive every few seconds.
   virtual UploadHealth upload_health() const = 0;
   virtual QueueTiers TiersOf(const QueueKey& queue) const = 0;
   // For a read that returned Blocked::kDownloading: completes when it is worth repeating. Fails after at

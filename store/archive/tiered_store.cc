@@ -17,7 +17,8 @@ namespace {
 
 constexpr Duration kBucketCheckInterval = std::chrono::minutes(1);
 constexpr Duration kBucketCheckIntervalDuringLag = std::chrono::seconds(5);
-// See UploadHealth for these four.
+// See UploadHealth for these five.
+constexpr Duration kBucketRecoveryTime = std::chrono::seconds(30);
 constexpr Duration kUploadsFailingAfter = std::chrono::seconds(12);
 constexpr Duration kBucketReachableFor = std::chrono::seconds(10);
 constexpr Duration kUploadDistrustMin = std::chrono::hours(1);
@@ -50,6 +51,10 @@ class ArchiveRoutine final {
   }
   // When the first run ended that has failed since the last success; kNever if there is none.
   MonoTime failing_since() const { return failing_since_; }
+  // Like failing_since, but a run in progress counts as one that has failed when it began.
+  MonoTime unanswered_since() const {
+    return std::min(failing_since_, next_run_ == kNever ? began_at_ : kNever);
+  }
   // When the last run began, if it has succeeded.
   std::optional<MonoTime> succeeded_at() const { return succeeded_at_; }
   ArchiveErrors errors() const { return errors_.Get(); }  // Threads: any.
@@ -111,12 +116,18 @@ struct TieredStore::Parts {
     const MonoTime now = context.env.clock().Monotonic();
     const auto newest = context.catalogs.newest();
     const bool lags = context.commit_log.dispatched() - newest->end > context.commit_log.segment_bytes();
-    if (lags && !newest->paused && !writer.leading()) access.RepeatWithin(kBucketCheckIntervalDuringLag);
-    const bool failing = writer.leading() && upload.failing_since() <= now - kUploadsFailingAfter;
+    if (lags && !newest->paused) access.RepeatWithin(kBucketCheckIntervalDuringLag);
+    // An upload may take long, but a check of the bucket does so only if its packets are dropped.
+    const MonoTime hanging_since = std::max(upload.unanswered_since(), access.unanswered_since());
+    const bool failing =
+        writer.leading() && std::min(upload.failing_since(), hanging_since) <= now - kUploadsFailingAfter;
     // A bucket that rejects only writes looks reachable, so each replica gets its turn, ever more rarely.
-    if (failing && now >= distrusted_until)
+    if (failing && now + kBucketRecoveryTime >= distrusted_until)
       distrust = std::clamp(2 * distrust, kUploadDistrustMin, kUploadDistrustMax);
     if (failing) distrusted_until = now + distrust;
+    // After an outage of the bucket, the master's requests must get their chance to succeed.
+    if (access.unanswered_since() <= now - kBucketCheckIntervalDuringLag)
+      distrusted_until = std::max(distrusted_until, now + kBucketRecoveryTime);
     const bool reachable = access.succeeded_at() > now - kBucketReachableFor && now >= distrusted_until;
     using enum UploadHealth;
     upload_health.store(failing ? kFailing : reachable ? kReachable : kUnknown);

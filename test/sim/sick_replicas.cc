@@ -34,7 +34,7 @@ SickReplicas::SickReplicas(Dependencies deps, uint64_t seed)
       // The caller derives the flush mode from the seed modulo 3.
       fault_(static_cast<RepairKind>((seed + seed / 6) % store::kRepairKindNames.size())),
       bucket_(deps_.world.scheduler) {
-  bucket_.behavior.deadline = std::chrono::seconds(5);
+  bucket_.behavior.deadline = std::chrono::seconds(20);
 }
 
 void SickReplicas::Configure(BrokerNode& broker) {
@@ -189,19 +189,19 @@ void SickReplicas::FillDisk() {
 }
 
 void SickReplicas::BlockUploads() {
-  bucket_.behavior.outages[victim_->name()] =
-      deps_.random.Chance(1, 2) ? BucketFault::kFail : BucketFault::kHang;
-  if (!Await("is still the master", 60, [this] { return &deps_.master() != victim_; })) return;
+  const BucketFault fault = deps_.random.Chance(1, 2) ? BucketFault::kFail : BucketFault::kHang;
+  bucket_.behavior.outages[victim_->name()] = fault;
+  if (!Await("is still the master", 25, [this] { return &deps_.master() != victim_; })) return;
   const size_t objects = bucket_.objects.size();
   Await("has no successor that uploads", 30, [&] { return bucket_.objects.size() > objects; });
   // An outage of the bucket itself is no reason to move the role.
   const int32_t epoch = deps_.group().master_epoch;
-  for (const auto& broker : deps_.brokers) bucket_.behavior.outages[broker->name()] = BucketFault::kFail;
-  deps_.time.RunFor(std::chrono::seconds(30));
+  for (const auto& broker : deps_.brokers) bucket_.behavior.outages[broker->name()] = fault;
+  deps_.time.RunFor(deps_.time.Between(10'000, 30'000));
+  bucket_.behavior.outages.clear();
+  deps_.time.RunFor(std::chrono::seconds(25));
   if (deps_.group().master_epoch != epoch)
     deps_.world.history.findings.Add("repairs", "an outage of the bucket has caused an election");
-  bucket_.behavior.outages.clear();
-  deps_.time.RunFor(std::chrono::seconds(10));
 }
 
 bool SickReplicas::Await(std::string_view what, int seconds_max, const std::function<bool()>& done) {
