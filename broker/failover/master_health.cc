@@ -58,7 +58,8 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
       (!sample.is_master || sample.time - had_unarchived_at_ > kLacksUnarchivedMax))
     return "it lacks segments that are not in tiered storage yet";
   if (sample.slow_disk && sample.readable.ok())
-    return "its disk has been much slower than those of the other replicas";
+    return "its disk has been much slower than those of the other replicas; it returns by itself, 30 s or "
+           "more after the disk has recovered";
   return std::string(sample.readable.text());
 }
 

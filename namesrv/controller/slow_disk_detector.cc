@@ -41,20 +41,23 @@ bool SlowDiskDetector::IsSlowNow(const GroupState& group, BrokerId id) const {
 
 void SlowDiskDetector::Update(const GroupState& group, MonoTime now) {
   if (IsSlowNow(group, slow_)) {
-    slow_until_ = now + back_off_;
+    BackOff& back_off = back_offs_[slow_];
+    back_off.until = now + back_off.length;
     suspect_ = kNoBroker;
     return;
   }
-  if (now >= slow_until_) slow_ = kNoBroker;
+  if (slow_ != kNoBroker && now >= back_offs_[slow_].until) slow_ = kNoBroker;
+  std::erase_if(back_offs_,
+                [now](const auto& entry) { return now - entry.second.until > kSlowDiskForgottenAfter; });
   const auto found =
       std::ranges::find_if(group.record.in_sync, [&](BrokerId id) { return IsSlowNow(group, id); });
   const BrokerId suspect = found == group.record.in_sync.end() ? kNoBroker : *found;
   if (std::exchange(suspect_, suspect) != suspect) suspect_since_ = now;
   if (suspect == kNoBroker || now - suspect_since_ < kSlowDiskAfter) return;
-  if (now - slow_until_ > kSlowDiskForgottenAfter) back_off_ = {};
-  back_off_ = std::clamp(2 * back_off_, kSlowDiskBackOffMin, kSlowDiskBackOffMax);
   slow_ = suspect;
-  slow_until_ = now + back_off_;
+  BackOff& back_off = back_offs_[slow_];
+  back_off.length = std::clamp(2 * back_off.length, kSlowDiskBackOffMin, kSlowDiskBackOffMax);
+  back_off.until = now + back_off.length;
 }
 
 }  // namespace orbitmq::controller

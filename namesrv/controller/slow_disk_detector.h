@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
+
 #include "common/base/clock.h"
 #include "namesrv/controller/group_rules.h"
 
@@ -23,8 +25,11 @@ class SlowDiskDetector final {
   BrokerId suspect_ = kNoBroker;
   MonoTime suspect_since_{};
   BrokerId slow_ = kNoBroker;
-  MonoTime slow_until_{};
-  Duration back_off_{};
+  struct BackOff {
+    Duration length{};
+    MonoTime until{};
+  };
+  std::map<BrokerId, BackOff> back_offs_;  // Of the replicas that have been slow in the last hour.
 };
 
 }  // namespace orbitmq::controller

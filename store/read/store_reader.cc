@@ -72,7 +72,8 @@ ReadLimits RaiseForNearbyRecords(ReadLimits limits, std::span<const QueueUnit>& 
 
 Status CorruptionAt(LogOffset position, std::string_view what) {
   return {StatusCode::kCorrupt,
-          StrCat(what, " at log offset ", position.value, "; replace this replica, or run mqstore repair")};
+          StrCat(what, " at log offset ", position.value,
+                 "; unless an automatic repair follows, replace this replica, or run mqstore repair")};
 }
 
 bool HoldsMessage(const MessageView& record, const ConsumeQueue& queue, QueueOffset at) {

@@ -76,6 +76,8 @@ TEST_F(SickReplicaRulesTest, RecoveredDisk_TakesThePlaceOfASlowOneDespiteItsBack
   SetSyncMillis(2, 1);
   SetSyncMillis(3, 100);
   EXPECT_EQ(SlowAfterSeconds(17), 3);
+  SetSyncMillis(3, 1);
+  EXPECT_EQ(SlowAfterSeconds(31), kNoBroker) << "each replica has its own back-off";
 }
 
 TEST_F(SickReplicaRulesTest, MasterThatCannotUpload_HandsOverOnlyToAReplicaThatCan) {
