@@ -42,6 +42,9 @@ class TwoGroups(Fixture):
 
 @case
 def extending_a_parent_warns_and_copies_the_attributes(fixture):
+    plan = fixture.json("extendTopics", "-c", CLUSTER, "-bn", "broker-b", "--all", "--yes")
+    assert "chat" in plan["skippedTopics"], plan
+    assert len(fixture.json("getBrokerLiteInfo", "-d")["parents"]) == 1
     extend = ("extendTopics", "-c", CLUSTER, "-bn", "broker-b", "-t", "chat", "--yes")
     assert "some of its lite topics will move" in fixture.run(*extend).stderr
     parents = fixture.json("getBrokerLiteInfo", "-d")["parents"]

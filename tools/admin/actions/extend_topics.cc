@@ -81,7 +81,7 @@ class ExtensionPlanner final {
     }
     for (const std::string& name : topics) {
       cluster_.observer().ReportProgress(
-          StrCat("checking topic ", plan_.topics.size() + 1, " of ", topics.size()));
+          StrCat("checking topic ", plan_.topics.size() + plan_.skipped.size() + 1, " of ", topics.size()));
       if (Status planned = PlanTopic(name); !planned.ok())
         return planned.Annotate(StrCat("topic ", Printable(name)));
     }
@@ -180,12 +180,29 @@ class ExtensionPlanner final {
       StrAppend(*topic->order_conf, conf->ends_with(';') ? "" : ";", request_.broker_name, ":",
                 topic->config.write_queue_nums);
     }
-    if (!topic->present || conf_changes) WarnOfMovedKeys(*topic);
+    if (!topic->present || conf_changes) FindOrderReasons(*topic);
+    const std::string reasons = Join(topic->order_reasons, ", ");
+    if (!reasons.empty() && request_.topics.empty() && !topic->present) {
+      plan_.skipped.push_back(name);
+      plan_.warnings.push_back(StrCat("skipping topic ", name, ", whose order depends on its queues (",
+                                      reasons,
+                                      "); to extend it, pause its producers, drain it, and name it with -t"));
+      return {};
+    }
+    if (!reasons.empty()) {
+      plan_.warnings.push_back(StrCat("more queues can change the order of topic ", name, " (", reasons,
+                                      "); pause its producers and drain it first, or leave it out"));
+    }
+    if (!topic->present && proto::DedupWindowOf(topic->config) > Duration::zero()) {
+      plan_.warnings.push_back(StrCat(
+          "topic ", name,
+          " has a dedup.window, which does not detect a send that is repeated on another replica group"));
+    }
     plan_.topics.push_back(*std::move(topic));
     return {};
   }
 
-  void WarnOfMovedKeys(TopicExtension& topic) {
+  void FindOrderReasons(TopicExtension& topic) {
     const proto::TopicConfig& config = topic.config;
     std::vector<std::string>& reasons = topic.order_reasons;
     if (config.order) reasons.emplace_back("it is marked as ordered");
@@ -203,16 +220,6 @@ class ExtensionPlanner final {
         reasons.push_back(StrCat("group ", Printable(group), " did not report how it consumes"));
       if (orderly.ok() && *orderly)
         reasons.push_back(StrCat("group ", Printable(group), " consumes in order"));
-    }
-    if (!reasons.empty()) {
-      plan_.warnings.push_back(StrCat("more queues can change the order of topic ", config.topic_name, " (",
-                                      Join(reasons, ", "),
-                                      "); pause its producers and drain it first, or leave it out"));
-    }
-    if (proto::DedupWindowOf(config) > Duration::zero()) {
-      plan_.warnings.push_back(StrCat(
-          "topic ", config.topic_name,
-          " has a dedup.window, which does not detect a send that is repeated on another replica group"));
     }
   }
 

@@ -17,7 +17,7 @@ namespace orbitmq::tools {
 struct ExtensionRequest {
   std::string cluster_name;
   std::string broker_name;
-  std::set<std::string> topics{};  // Empty: all topics of applications.
+  std::set<std::string> topics{};  // Empty: all topics of applications that have no order_reasons.
 };
 
 struct TopicExtension {
@@ -41,6 +41,7 @@ struct ExtensionPlan {
   std::vector<TopicExtension> topics{};       // Sorted by name.
   std::map<std::string, GroupCopy> groups{};  // Only the consumer groups that change on the target.
   std::vector<std::string> warnings{};
+  std::vector<std::string> skipped{};  // Topics whose order depends on their queues. Each has a warning.
 };
 
 // Changes nothing. Errors: kNotFound for an unknown cluster, replica group or topic; kUnavailable if a

@@ -222,6 +222,7 @@ void PrintExtensionPlan(Session& session, const ExtensionPlan& plan) {
     out.Line(StrCat("consumer group ", Printable(name), change.before ? ": update" : ": create"));
     out.Append(change.before ? "groupsToUpdate" : "groupsToCreate", name);
   }
+  for (const std::string& topic : plan.skipped) out.Append("skippedTopics", topic);
   for (const std::string& warning : plan.warnings) {
     session.Warn(warning);
     out.Append("warnings", warning);
@@ -242,7 +243,7 @@ Status RunExtendTopics(Session& session) {
   if (!plan.ok()) return plan.status().Annotate("nothing was changed");
   PrintExtensionPlan(session, *plan);
   const auto count = std::ranges::count(plan->topics, false, &TopicExtension::present);
-  if (count > 0 || !plan->groups.empty() || !plan->warnings.empty()) {
+  if (count > 0 || !plan->groups.empty() || plan->warnings.size() > plan->skipped.size()) {
     const Status confirmed = session.Confirm(StrCat("extend ", Pluralize(count, "topic"), " and copy ",
                                                     Pluralize(std::ssize(plan->groups), "consumer group"),
                                                     " to ", request.broker_name));
@@ -301,7 +302,8 @@ constexpr CliOption kExtendTopics[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kRequired, "cluster that has the topics"},
     {"bn", "brokerName", ValueKind::kBroker, Need::kRequired, "replica group that gets the new queues"},
     {"t", "topic", ValueKind::kText, Need::kOneOf, "comma-separated topic names"},
-    {"", "all", ValueKind::kFlag, Need::kOneOf, "all topics except system, retry and dead-letter topics"}};
+    {"", "all", ValueKind::kFlag, Need::kOneOf,
+     "all topics except ordered, system, retry and dead-letter topics"}};
 
 constexpr CommandSpec kTopicChangeCommands[] = {
     {"updateTopic", "Topics", "Create a topic or update the given settings", kUpdateTopic,
