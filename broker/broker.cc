@@ -215,8 +215,8 @@ Status BrokerProcess::Open() {
   if (!loaded.ok()) return loaded;
   StartArchive({env_, options_, identity_, role_view_, tables_}, *std::move(bucket), store_->archive());
   // An outdated broker no longer learns what it must retain.
-  store_->AddDeletionListener([&level = *tables_.format_level](store::ExpiringSegment segment) {
-    if (!level.outdated()) segment.release();
+  store_->AddDeletionListener("this outdated broker version", [this](store::ExpiringSegment segment) {
+    if (!tables_.format_level->outdated()) segment.release();
   });
   auto promotion_time = PromotionTime::Load(
       {env_, *executors_.disk, store::PathOf(options->store_path_root_dir, store::StoreFile::kLeaderClaim)});

@@ -30,6 +30,7 @@ Result<std::unique_ptr<MasterService>> LoadService(MasterService::Dependencies d
 
 struct ServiceRow {
   std::string_view executor;             // Executor name.
+  std::string_view name;                 // For operators.
   std::optional<store::StoreFile> file;  // The file that Save writes.
   Result<std::unique_ptr<MasterService>> (*load)(MasterService::Dependencies deps);
   Urgency urgency = Urgency::kNormal;
@@ -37,10 +38,11 @@ struct ServiceRow {
 
 // All master services. To add one, implement MasterService and add a row here.
 constexpr ServiceRow kServices[] = {
-    {"bk-delay", store::StoreFile::kDelayOffsets, LoadService<DelayQueues>, Urgency::kBackground},
-    {"bk-trans", store::StoreFile::kEndedTransactions, LoadService<Transactions>},
-    {"bk-timer", store::StoreFile::kTimerCheckpoint, LoadService<Timers>, Urgency::kBackground},
-    {"bk-pop", std::nullopt, LoadService<PopService>},
+    {"bk-delay", "delay levels", store::StoreFile::kDelayOffsets, LoadService<DelayQueues>,
+     Urgency::kBackground},
+    {"bk-trans", "transactions", store::StoreFile::kEndedTransactions, LoadService<Transactions>},
+    {"bk-timer", "timers", store::StoreFile::kTimerCheckpoint, LoadService<Timers>, Urgency::kBackground},
+    {"bk-pop", "pops", std::nullopt, LoadService<PopService>},
 };
 
 Result<std::unique_ptr<MasterServices>> LoadServices(const MasterService::Broker& broker) {
@@ -51,7 +53,7 @@ Result<std::unique_ptr<MasterServices>> LoadServices(const MasterService::Broker
     const std::string path = row.file ? store::PathOf(root, *row.file) : std::string();
     auto service = row.load({broker, *executor, path, services->terms()});
     if (!service.ok()) return service.status();
-    services->Add(std::string(row.executor), std::move(executor), *std::move(service));
+    services->Add(std::string(row.name), std::move(executor), *std::move(service));
   }
   return services;
 }

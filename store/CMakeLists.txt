@@ -27,6 +27,7 @@ orbitmq_module(NAME store
     lifecycle/checkpointer.cc
     lifecycle/log_tail.cc
     lifecycle/recovery.cc
+    lifecycle/light_queue_hold.cc
     lifecycle/retention.cc
     lifecycle/topic_cleaner.cc
     lifecycle/topic_expiry.cc

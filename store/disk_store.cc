@@ -359,9 +359,10 @@ void DiskStore::DeleteExpired() {
 
 void DiskStore::SetRetentionRules(RetentionRules rules) { retention_.SetRules(std::move(rules)); }
 
-void DiskStore::AddDeletionListener(DeletionListener listener) {
-  (void)executors_.disk->Post(
-      [this, l = std::move(listener)]() mutable { retention_.AddListener(std::move(l)); });
+void DiskStore::AddDeletionListener(std::string name, DeletionListener listener) {
+  (void)executors_.disk->Post([this, name = std::move(name), l = std::move(listener)]() mutable {
+    retention_.AddListener(name, std::move(l));
+  });
 }
 
 MessageStore::Stats DiskStore::stats() const {
@@ -373,6 +374,7 @@ MessageStore::Stats DiskStore::stats() const {
   stats.root_disk_used_ratio = retention_.root_used_ratio();
   stats.disk_limited_ratio = retention_.limited_ratio();
   stats.opened_at = opened_at_;
+  stats.log_holder = retention_.holder();
   return stats;
 }
 

@@ -54,7 +54,7 @@ class DiskStore final : public MessageStore {
   TombstoneOffsets ListTombstones() const override { return topics_.ListTombstones(); }
   void DeleteExpired() override;
   void SetRetentionRules(RetentionRules rules) override;
-  void AddDeletionListener(DeletionListener listener) override;
+  void AddDeletionListener(std::string name, DeletionListener listener) override;
   TopicRetention& topic_retention() override { return topic_expiry_; }
   Archive& archive() override { return tiers_; }
   LogCoverage coverage() const override { return retention_.coverage(); }

@@ -360,6 +360,7 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
   table["storeWriteRejectionReason"] = ReasonName(writable.reason());
   if (const Status readable = deps_.store.readable(); !readable.ok())
     table["storeReadFailure"] = readable.text();
+  if (std::string holder = deps_.store.stats().log_holder; !holder.empty()) table["commitLogHeldBy"] = holder;
   const store::RepairSummaries repairs = deps_.store.self_repair().summaries();
   for (size_t i = 0; i < repairs.size(); ++i) {
     const auto age =

@@ -48,6 +48,7 @@ constexpr Allowance kAllowances[] = {
     {property::kTimerRollTimes, kNumberBytes},
     {property::kTransactionCheckTimes, kNumberBytes},
     {kTransactionOwnerProperty, limits::kUserNameBytesMax},
+    {kTransactionMovedProperty, 3 * kNumberBytes},
     // Retries and dead letters.
     {property::kRetryTopic, limits::kRetryTopicBytesMax},
     {property::kFirstPopTime, kNumberBytes},

@@ -87,7 +87,8 @@ void SetNoWait(PutMessage& message) {
 
 void SetTransactionOwner(PutMessage& message, std::string_view user) {
   if (message.topic != names::kTransHalfTopic) return;
-  RemoveProperty(message.properties, kTransactionOwnerProperty);
+  constexpr std::string_view kBrokerProperties[] = {kTransactionOwnerProperty, kTransactionMovedProperty};
+  RemoveProperties(message.properties, kBrokerProperties);
   if (!user.empty()) AppendProperty(message.properties, kTransactionOwnerProperty, user);
 }
 

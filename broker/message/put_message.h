@@ -66,6 +66,8 @@ void SetNoWait(PutMessage& message);
 // The user who sent a half message, so that its transaction counts against their share after a restart too.
 // Consumers never see this property. Format: docs/internals/store-format/transactions.md.
 inline constexpr std::string_view kTransactionOwnerProperty = "ORBITMQ_OWNER";
+// Marks a half message that the broker has copied forward; see MovedHalf. Producers cannot set it.
+inline constexpr std::string_view kTransactionMovedProperty = "ORBITMQ_MOVED";
 // Replaces what the client has put into that property. Does nothing unless `message` is a half message.
 void SetTransactionOwner(PutMessage& message, std::string_view user);
 

@@ -36,6 +36,10 @@ void WarnOfIneffectiveDedup(const TopicTable& topics, Logger& log) {
   }
 }
 
+bool HasLastingLiteTopics(const proto::TopicConfig& topic) {
+  return proto::IsLiteParent(topic) && !proto::LiteExpirationOf(topic);
+}
+
 Status CheckCanHaveLiteTopics(std::string_view topic, const BrokerOptions& options, int32_t format_level) {
   const auto invalid = [](const auto&... why) {
     return Status(StatusCode::kInvalidArgument, StrCat("message.type=LITE ", why...));
@@ -297,6 +301,7 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
   const Status can_deduplicate = CheckCanDeduplicate(config.topic_name, *deps_.options.Get());
   const Status can_have_lite_topics =
       CheckCanHaveLiteTopics(config.topic_name, *deps_.options.Get(), deps_.format_level.active());
+  const bool tiered = !deps_.options.Get()->tiered_store_url.empty();
   config.topic_sys_flag &= ~proto::kRouteFlagDeduplicates;  // Admin tools copy the flags from the route.
   {
     MutexLock lock(mutex_);
@@ -316,6 +321,13 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
     const bool was_lite_parent = !creating && proto::IsLiteParent(found->second->config);
     if (!can_have_lite_topics.ok() && !was_lite_parent && proto::IsLiteParent(config))
       return can_have_lite_topics;
+    if (tiered && HasLastingLiteTopics(config) &&
+        (creating || !HasLastingLiteTopics(found->second->config))) {
+      return {
+          StatusCode::kInvalidArgument,
+          "with tiered storage, message.type=LITE needs +lite.topic.expiration=MINUTES, because lite topics "
+          "keep the log on the local disk until they expire"};
+    }
     if (version_.logs_changes()) {
       if (Status fits = CheckTableChange(proto::EncodeBody(config)); !fits.ok()) return fits;
     }

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include "common/base/strings.h"
+
 namespace orbitmq::broker {
 namespace {
 
@@ -30,7 +32,8 @@ bool HasMessageBelow(store::MessageStore& store, const QueueKey& queue, int64_t 
 }
 
 RetentionHold::RetentionHold(Dependencies deps) : deps_(std::move(deps)) {
-  deps_.store.AddDeletionListener([this, &executor = deps_.executor](store::ExpiringSegment file) {
+  const std::string name = StrCat("the pending messages of ", deps_.service);
+  deps_.store.AddDeletionListener(name, [this, &executor = deps_.executor](store::ExpiringSegment file) {
     executor.Post([this, file = std::move(file)]() mutable {
       held_ = HeldSegment{std::move(file), deps_.env.clock().Monotonic() + kHoldWarnAfter, kHoldPollMin};
       Poll();

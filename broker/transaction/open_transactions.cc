@@ -31,6 +31,7 @@ struct HalfProperties {
       if (name == property::kUniqueKey) unique_key = value;
       if (name == property::kProducerGroup) group = value;
       if (name == kTransactionOwnerProperty) user = value;
+      if (name == kTransactionMovedProperty) moved = DecodeMovedHalf(value);
       if (name == property::kTags) tag = value;
       if (name == property::kKeys) keys = value;
       if (name == property::kTransactionCheckTimes) check_count = ParseInt<int32_t>(value).value_or(0);
@@ -50,6 +51,7 @@ struct HalfProperties {
   int32_t check_count = 0;
   int32_t immunity_seconds = 0;
   bool reappended = false;
+  std::optional<MovedHalf> moved;
 };
 
 // Ignores the user, because a retried send may be signed with other credentials.
@@ -102,6 +104,21 @@ std::optional<TransactionScanStart> DecodeScanStart(std::string_view text) {
   const auto op = ParseInt<int64_t>(text.substr(comma + 1));
   if (!half || !op || *half < 0 || *op < 0) return std::nullopt;
   return TransactionScanStart{*half, *op};
+}
+
+std::string EncodeMovedHalf(const MovedHalf& moved) {
+  return StrCat(moved.from, ",", ToEpochMillis(moved.stored), ",", moved.check_count);
+}
+
+std::optional<MovedHalf> DecodeMovedHalf(std::string_view text) {
+  const auto fields = Split(text, ',');
+  if (fields.size() != 3) return std::nullopt;
+  const auto from = ParseInt<int64_t>(fields[0]);
+  const auto stored_ms = ParseInt<int64_t>(fields[1]);
+  const auto check_count = ParseInt<int32_t>(fields[2]);
+  constexpr int64_t kStoredMillisMax = int64_t{1} << 43;  // Later times would overflow a Duration.
+  if (from < 0 || stored_ms < 0 || stored_ms > kStoredMillisMax || check_count < 0) return std::nullopt;
+  return MovedHalf{*from, FromEpochMillis(*stored_ms), *check_count};
 }
 
 uint64_t TransactionKeyOf(std::string_view topic, std::string_view properties, uint32_t body_crc) {
@@ -161,12 +178,13 @@ OpenTransaction OpenTransactions::FromRecord(int64_t offset, LogOffset log_offse
   }
   return {.offset = offset,
           .log_offset = log_offset,
-          .stored = stored,
+          .stored = read.moved ? read.moved->stored : stored,
           .key = read.Key(body_crc),
           .immunity_seconds = read.immunity_seconds,
           .context = known->second,
-          .check_count = read.check_count,
-          .reappended = read.reappended};
+          .check_count = read.moved ? read.moved->check_count : read.check_count,
+          .reappended = read.reappended || read.moved,
+          .moved_from = read.moved ? read.moved->from : -1};
 }
 
 OpenTransaction& OpenTransactions::AddOutOfOrder(OpenTransaction half) {

@@ -43,6 +43,15 @@ struct TransactionScanStart {
 std::string EncodeScanStart(const TransactionScanStart& scan_start);
 std::optional<TransactionScanStart> DecodeScanStart(std::string_view text);
 
+// What a half message that was copied forward keeps of its predecessor. Format: the same page.
+struct MovedHalf {
+  int64_t from = 0;  // The predecessor's queue offset.
+  WallTime stored;   // Of the first half message.
+  int32_t check_count = 0;
+};
+std::string EncodeMovedHalf(const MovedHalf& moved);
+std::optional<MovedHalf> DecodeMovedHalf(std::string_view text);
+
 // State shared by all open transactions with the same producer group, topic and user.
 struct TransactionContext {
   std::string group;         // The producer group.
@@ -81,13 +90,14 @@ struct OpenTransaction {
   // A check counts only if the replicas have the log up to this offset at the end of its interval.
   LogOffset check_counts_from{};
   CheckOutcome last_check = CheckOutcome::kNone;
-  // Replaces an earlier half message that was resumed, or checked by an Apache broker.
+  // Replaces an earlier half message that was resumed, copied forward, or checked by an Apache broker.
   bool reappended = false;
+  int64_t moved_from = -1;  // See MovedHalf.
   // Recovered from the log, or an append failed: the log may already hold its copy.
   bool maybe_committed = false;
   bool committed = false;         // The producer has committed it, but its copy is not stored yet.
   bool segment_expiring = false;  // Its segment is about to be deleted.
-  bool holds_segment = false;     // That deletion waits for its outcome, instead of discarding it.
+  bool holds_segment = false;     // That deletion waits for its copy or outcome, and does not discard it.
   bool released = false;          // An operator wants it discarded.
   bool check_pending = false;     // A check was sent, and its interval has not ended.
   bool check_scheduled = false;   // It has reserved a time slot for a check to its group.

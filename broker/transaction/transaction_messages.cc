@@ -43,13 +43,23 @@ Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageSt
   if (!to.ok()) return to.status();
   PutMessage copy = CopyStoredMessage(half, *std::move(to));
   constexpr std::string_view kInternalProperties[] = {property::kRealTopic, property::kRealQueueId,
-                                                      kTransactionOwnerProperty};
+                                                      kTransactionOwnerProperty, kTransactionMovedProperty};
   RemoveProperties(copy.properties, kInternalProperties);
   copy.sys_flag = WithTransactionType(copy.sys_flag, TransactionType::kCommit);
   copy.prepared_transaction_offset = half.log_offset.value;
   if (auto rejection = RunPutHooks(kCommitHooks, copy, put)) {
     return Status(StatusCode::kInvalidArgument, std::move(rejection->remark));
   }
+  return copy;
+}
+
+PutMessage MovedCopy(const MessageView& message, const OpenTransaction& half) {
+  PutMessage copy = CopyStoredMessage(message, {std::string(names::kTransHalfTopic), 0});
+  // The end of the half message that this names would otherwise end the copy too.
+  RemoveProperty(copy.properties, property::kTransactionPreparedQueueOffset);
+  const int32_t counted_checks = std::max(0, half.check_count - (half.check_pending ? 1 : 0));
+  SetProperty(copy.properties, kTransactionMovedProperty,
+              EncodeMovedHalf({half.offset, half.stored, counted_checks}));
   return copy;
 }
 
@@ -75,6 +85,7 @@ Result<proto::Command> BuildCheckRequest(const MessageView& half, std::string_vi
   RecordDraft draft{.bytes = {}, .record_count = 0, .crc = RecordCrc::kNone};
   PutMessage copy = CopyStoredMessage(half, *std::move(to));
   RemoveProperty(copy.properties, kTransactionOwnerProperty);
+  RemoveProperty(copy.properties, kTransactionMovedProperty);
   if (Status s = EncodeMessage(copy, draft); !s.ok()) return s;
   PatchRecord(draft.bytes.data(), {half.queue_offset, half.log_offset, half.store_time}, RecordCrc::kNone);
   proto::CheckTransactionStateRequestHeader header;

@@ -18,6 +18,9 @@ namespace orbitmq::broker {
 // Builders for the messages derived from a half message. Formats:
 // docs/internals/store-format/transactions.md.
 
+// The half message that replaces `message`, the record of `half`, before its segment is deleted.
+PutMessage MovedCopy(const MessageView& message, const OpenTransaction& half);
+
 // The op message property that holds the encoded TransactionScanStart.
 inline constexpr std::string_view kScanStartProperty = "ORBITMQ_REACH";
 

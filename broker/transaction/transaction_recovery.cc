@@ -117,7 +117,12 @@ class Recovery final {
     OpenTransaction half = open_.FromRecord(offset, message.log_offset, message.store_time,
                                             message.properties, message.body_crc);
     half.producer = message.born_host;
-    const int32_t apache_checks = half.check_count;
+    const bool moved = half.moved_from >= 0;
+    const int32_t apache_checks = moved ? 0 : half.check_count;
+    // The op message that ends the predecessor may have been lost.
+    if (const OpenTransaction* predecessor = open_.Find(half.moved_from);
+        predecessor && predecessor->key == half.key)
+      open_.End(half.moved_from);
     const auto first = FindProperty(message.properties, property::kTransactionPreparedQueueOffset);
     const bool reappended = apache_checks > 0 || first.has_value();
     if (reappended) half.stored = std::min(half.stored, message.born_time);

@@ -297,6 +297,7 @@ void TransactionRequests::Reopen(const MessageView& message, net::ServerRequest 
     return request.Reply(net::BusyResponse(admitted));
   PutMessage half = CopyStoredMessage(message, {std::string(names::kTransHalfTopic), 0});
   SetProperty(half.properties, property::kTransactionCheckTimes, "0");
+  RemoveProperty(half.properties, kTransactionMovedProperty);
   auto append = MakeAppend(std::move(half), record_crc_);
   if (!append.ok()) return net::ReplyBadRequest(request, append.status());
   append->done = [request = std::move(request), stored](const Result<store::AppendReceipt>& receipt) mutable {

@@ -20,6 +20,7 @@ namespace {
 using proto::ResponseCode;
 
 constexpr Duration kTrackerRetryDelay = std::chrono::seconds(1);
+constexpr size_t kConcurrentMovesMax = 256;
 constexpr size_t kCopyBatchBytes = size_t{128} << 10;
 
 void MaybeReply(std::optional<net::ServerRequest>& request, int32_t code, std::string remark) {
@@ -68,6 +69,8 @@ Status TransactionTracker::Begin(const MasterTerm& term) {
   recovered_ = true;
   dispatched_half_end_ = open_.next();
   ended_before_dispatch_.clear();
+  moving_.clear();
+  move_credit_bytes_ = deps_.options.Get()->mapped_file_size_commit_log;
   recent_commits_ = {};
   metrics_.ResetOpenCounts();
   ended_elsewhere_ = ended_on_slave_.TakeAllOnPromotion();
@@ -137,12 +140,32 @@ void TransactionTracker::AddNew(const NewHalf& half, std::string_view properties
       open_.FromRecord(half.offset, half.log_offset, half.stored, properties, half.body_crc);
   read.producer = half.producer;
   read.due = now + ImmunityTime(read.immunity_seconds);
+  if (moving_.erase(read.moved_from) > 0) return ReplaceMoved(std::move(read));
   OpenTransaction& added = open_.AddOutOfOrder(std::move(read));
   CountAsOpen(added);
   if (recent_commits_.Covers(added)) {
     Remove(added, TransactionMetrics::End::kCommitted);
     wake_();
   }
+}
+
+void TransactionTracker::ReplaceMoved(OpenTransaction copy) {
+  wake_();
+  OpenTransaction* const old = open_.Find(copy.moved_from);
+  // The transaction has been decided meanwhile. The old half message holds its segment until that is durable.
+  if (old == nullptr || old->committed || old->due == kNever)
+    return open_.End(open_.AddOutOfOrder(std::move(copy)).offset);
+  copy.reservation = std::move(old->reservation);
+  copy.check_count = old->check_count;
+  copy.probe_count = old->probe_count;
+  copy.check_counts_from = old->check_counts_from;
+  copy.last_check = old->last_check;
+  copy.maybe_committed = old->maybe_committed;
+  copy.released = old->released;
+  copy.check_pending = old->check_pending;
+  copy.check_scheduled = old->check_scheduled;
+  copy.due = old->due;
+  open_.End(open_.AddOutOfOrder(std::move(copy)).moved_from);
 }
 
 void TransactionTracker::OpenBeforeDispatch(const MessageView& half) {
@@ -362,18 +385,35 @@ void TransactionTracker::PublishScanStart() {
   (void)deps_.offsets.Commit({names::kTransConsumerGroup, names::kTransOpHalfTopic, 0}, scan_start.op);
 }
 
-// With tiered storage, a segment may leave the disk within seconds, which must not cost a message. So a
-// transaction holds it, until it would have expired or been deleted by force without an archive.
-WallTime TransactionTracker::SegmentHoldCutoff() const {
-  const auto options = deps_.options.Get();
-  const double used_percent = 100 * store_->stats().disk_limited_ratio;
-  const bool forced =
-      options->clean_file_forcibly_enable && used_percent > options->disk_space_clean_forcibly_ratio;
-  if (options->tiered_store_url.empty() || forced) return WallTime::max();
-  return deps_.env.clock().Wall() - std::chrono::hours(options->file_reserved_time);
+bool TransactionTracker::Move(OpenTransaction& half) {
+  if (moving_.size() >= kConcurrentMovesMax || move_credit_bytes_ <= 0) return true;
+  const auto message =
+      ReadQueuedMessage(*store_, {std::string(names::kTransHalfTopic), 0}, half.offset, half.log_offset);
+  if (!message.ok()) return !IsPermanentReadError(message.status());
+  // The copy would not show that its topic has been deleted since the send.
+  if (!CurrentDestination(message->view, *store_, deps_.topics).ok()) return false;
+  auto append = MakeAppend(MovedCopy(message->view, half), record_crc_);
+  if (!append.ok()) return false;
+  const int64_t bytes = std::ssize(append->draft.bytes);
+  append->disk_budget = store::DiskBudget::kIncludeReserve;
+  append->durability = store::Durability::kAppended;
+  append->done = term_lifetime_.GuardOn(
+      deps_.executor, [this, offset = half.offset, bytes](const store::AppendResult& result) {
+        if (result.ok() || result.unconfirmed() != nullptr) return;
+        moving_.erase(offset);
+        move_credit_bytes_ += bytes;
+        OpenTransaction* const old = open_.Find(offset);
+        if (old != nullptr && IsInvalidCopy(result.status())) old->released = true;
+      });
+  moving_.insert(half.offset);
+  move_credit_bytes_ -= bytes;
+  copies_->Append(*std::move(append));
+  return true;
 }
 
-// A transaction that is still open when its segment expires is moved to TRANS_CHECK_MAX_TIME_TOPIC.
+// With tiered storage, a segment may leave the disk within seconds, which must not cost a message. So its
+// transactions are copied forward, until they would have expired without an archive. Otherwise, they are
+// moved to TRANS_CHECK_MAX_TIME_TOPIC.
 SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, const MasterTerm& term) {
   if (!HasMessageBelow(*store_, {std::string(names::kTransHalfTopic), 0}, 0, file.end))
     return SegmentUse::kUnused;
@@ -388,13 +428,23 @@ SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, 
   }
   if (!term.active()) return SegmentUse::kPending;  // The recovery may have been cancelled.
   ProcessArrivals();
-  const WallTime cutoff = SegmentHoldCutoff();
+  const auto options = deps_.options.Get();
+  // Copies make up at most half of the log, or they would cause the deletions that cause further copies.
+  const LogOffset log_end = store_->watermarks().appended;
+  const int64_t growth = std::max<int64_t>(0, log_end - std::exchange(move_credit_earned_below_, log_end));
+  move_credit_bytes_ = std::min(move_credit_bytes_ + growth / 2, file.end - file.begin);
+  const bool may_wait = !options->clean_file_forcibly_enable ||
+                        100 * store_->stats().disk_limited_ratio <= options->disk_space_clean_forcibly_ratio;
+  const bool keeps = !options->tiered_store_url.empty() && (may_wait || move_credit_bytes_ > 0);
+  const WallTime cutoff = deps_.env.clock().Wall() - std::chrono::hours(options->file_reserved_time);
   for (const auto& [offset, open] : open_.all()) {
     if (open.log_offset >= file.end) break;
-    if (open.segment_expiring && !open.holds_segment) continue;
+    if ((open.segment_expiring && !open.holds_segment) || moving_.contains(offset)) continue;
     OpenTransaction& half = *open_.Find(offset);
     half.segment_expiring = true;
-    half.holds_segment = half.stored > cutoff;
+    half.holds_segment = keeps && half.stored > cutoff && !half.released;
+    if (half.holds_segment && !acting_master_ && !half.committed && half.due != kNever)
+      half.holds_segment = Move(half);
     if (!half.holds_segment && half.due != kNever) open_.Schedule(half, MonoTime{});
   }
   wake_();

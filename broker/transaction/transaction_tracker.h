@@ -106,6 +106,10 @@ class TransactionTracker final {
 
   Status Recover(const std::atomic<bool>& keep_running, OpenTransactions& open) const;
   void AddNew(const NewHalf& half, std::string_view properties, MonoTime now);
+  // Lets `copy` take the place of the half message that this term has copied forward.
+  void ReplaceMoved(OpenTransaction copy);
+  // Starts to copy `half` forward, unless that must wait. Returns false if it is impossible.
+  bool Move(OpenTransaction& half);
   void CountAsOpen(OpenTransaction& half);
   store::AppendCompletion CopyCompletion(const OpenTransaction& half);
   void OnAppended(int64_t offset, const Status& status);
@@ -113,8 +117,6 @@ class TransactionTracker final {
   void WriteOpMessage();
   void OnOpMessageWritten(const store::AppendResult& result);
   void ReleaseReplies(const Status& op_status);
-  // The transactions stored after this time hold their segments.
-  WallTime SegmentHoldCutoff() const;
   MonoTime Now() const { return deps_.env.clock().Monotonic(); }
 
   const MasterService::Dependencies& deps_;
@@ -130,6 +132,9 @@ class TransactionTracker final {
   bool acting_master_ = false;
   OpenTransactions open_;
   RecentCommits recent_commits_;
+  std::set<int64_t> moving_;  // Their copies have not arrived yet.
+  int64_t move_credit_bytes_ = 0;
+  LogOffset move_credit_earned_below_{};
   std::set<int64_t> ended_elsewhere_;
   std::set<int64_t> ended_before_dispatch_;  // Ended before the dispatcher reported them.
   int64_t dispatched_half_end_ = 0;  // The dispatcher has reported every half message below this offset.

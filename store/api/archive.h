@@ -94,6 +94,7 @@ enum class UploadHealth : uint8_t {
 
 enum class ArchiveChange : uint8_t {
   kPause,  // Stops uploads and the deletion of objects.
+  // If the archive is not paused, but its bucket has been reported as emptied, it gives up its messages.
   kResume,
   kDiscard,  // Forgets the archive, and leaves its objects in the bucket. The broker must have no bucket.
 };

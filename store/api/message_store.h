@@ -390,8 +390,8 @@ class MessageStore : public LogAppender, public QueueReader {
   // the disk reserve (DiskBudget). If the reserve is exhausted too, the store stops waiting, unless
   // StoreOptions::delete_unexpired is off; the pending messages are then lost and a warning names the file.
   // Threads: any. Register right after Open, because only later deletions are reported. The listener is
-  // called on a store executor and must not block.
-  virtual void AddDeletionListener(DeletionListener listener) = 0;
+  // called on a store executor and must not block. `name` must be unique; see Stats::log_holder.
+  virtual void AddDeletionListener(std::string name, DeletionListener listener) = 0;
   // With StoreOptions::needs_confirmation, updated every second. Threads: any.
   virtual LogCoverage coverage() const = 0;
 
@@ -424,6 +424,8 @@ class MessageStore : public LogAppender, public QueueReader {
     double disk_limited_ratio = 0;
     int64_t append_us_max = 0;
     WallTime opened_at;
+    // What has kept the oldest segment for 30 seconds although it is due for deletion; usually empty.
+    std::string log_holder;
   };
   virtual Stats stats() const = 0;
   // How long each pass through the stage delayed appends, in microseconds. Lives as long as the store.

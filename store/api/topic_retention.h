@@ -41,7 +41,7 @@ struct LogUsage {
 
 struct TopicRetentionReport {
   std::vector<TopicRetentionStatus> topics{};  // Sorted by name.
-  LogUsage log{};                              // Not filled in if there are no topics.
+  LogUsage log{};
 };
 
 // A scan's finding that a topic's messages below `floor` are older than `time`.

@@ -50,18 +50,43 @@ void AddSegment(const Manifest& manifest, uint64_t upload_id, Catalog& catalog) 
   catalog.queues = std::move(queues);
 }
 
+std::string NewestManifestKey(const Catalog& catalog) {
+  return catalog.SegmentFrom(catalog.runs.back().end + -1)->manifest_key();
+}
+
+Status EmptiedBucketError(const Catalog& catalog) {
+  if (catalog.runs.empty()) return CatalogWriter::Interrupted();
+  int64_t messages = 0;
+  for (const ArchivedQueue& queue : catalog.queues) messages += queue.end - queue.min;
+  return {StatusCode::kFailedPrecondition, StrCat("the bucket lacks ", catalog.marker_key(),
+                                                  " and the newest manifest; set tieredStoreUrl to the "
+                                                  "bucket and prefix that hold the archive. If they "
+                                                  "were emptied, mqadmin archive --resume gives up the ",
+                                                  messages, " archived messages")};
+}
+
 }  // namespace
 
-Async<Done> CheckBucket(const ArchiveContext& context) {
+// The marker is the oldest object, so a lifecycle rule removes it long before any unexpired message.
+Async<BucketState> InspectBucket(const ArchiveContext& context) {
   const auto catalog = context.catalogs.newest();
-  if (!catalog->exists()) co_return Done{};
-  const Pending<Bytes> download = context.bucket.Get(catalog->marker_key(), {0, 1});
-  const Result<Bytes> marker = co_await download.Wait();
-  if (marker.status().code() != StatusCode::kNotFound) co_return ToResult(marker.status());
-  if (catalog->runs.empty()) co_return Done{};
-  co_return Status(StatusCode::kFailedPrecondition,
-                   StrCat("the bucket has no object ", catalog->marker_key(),
-                          "; set tieredStoreUrl to the bucket and prefix that hold the archive"));
+  if (!catalog->exists()) co_return BucketState::kUnmarked;
+  const Pending<Bytes> marker_download = context.bucket.Get(catalog->marker_key(), {0, 1});
+  const Result<Bytes> marker = co_await marker_download.Wait();
+  if (marker.ok()) co_return BucketState::kMarked;
+  if (marker.status().code() != StatusCode::kNotFound) co_return marker.status();
+  if (catalog->runs.empty() || catalog->queues.empty()) co_return BucketState::kUnmarked;
+  const Pending<Bytes> manifest_download = context.bucket.Get(NewestManifestKey(*catalog), {0, 1});
+  const Result<Bytes> manifest = co_await manifest_download.Wait();
+  if (manifest.ok()) co_return BucketState::kUnmarked;
+  if (manifest.status().code() != StatusCode::kNotFound) co_return manifest.status();
+  co_return BucketState::kEmptied;
+}
+
+Async<Done> CheckBucket(const ArchiveContext& context) {
+  const Result<BucketState> state = co_await InspectBucket(context);
+  if (state.ok() && *state == BucketState::kEmptied) co_return EmptiedBucketError(*context.catalogs.newest());
+  co_return ToResult(state.status());
 }
 
 Async<Done> ArchiveUploader::Run() {
@@ -143,10 +168,16 @@ Async<Done> ArchiveUploader::CheckAgainstLog(const Manifest& manifest) {
 
 Async<Done> ArchiveUploader::PrepareBucket(const Catalog& catalog) {
   if (!writer_.may_change_bucket()) co_return CatalogWriter::Interrupted();
-  Async<Done> step = catalog.runs.empty() ? Put(catalog.marker_key(), Bytes::Static("OrbitMQ archive\n"))
-                                          : CheckBucket(context_);
-  const Result<Done> checked = co_await step;
-  if (!checked.ok() || abandoned_.empty()) co_return checked;
+  Result<BucketState> state = BucketState::kUnmarked;
+  if (!catalog.runs.empty()) state = co_await InspectBucket(context_);
+  if (!state.ok()) co_return state.status();
+  if (*state == BucketState::kEmptied) co_return EmptiedBucketError(catalog);
+  if (*state == BucketState::kUnmarked) {
+    Async<Done> put = Put(catalog.marker_key(), Bytes::Static("OrbitMQ archive\n"));
+    const Result<Done> marked = co_await put;
+    if (!marked.ok()) co_return marked;
+  }
+  if (abandoned_.empty()) co_return Done{};
   const CatalogWriter::Edit unchanged = [](Catalog&) { return Status(); };
   const Result<Done> fenced = co_await writer_.Commit(unchanged);
   if (!fenced.ok()) co_return fenced;

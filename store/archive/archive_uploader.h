@@ -11,7 +11,13 @@
 
 namespace orbitmq::store {
 
-// Fails unless this broker's bucket is the one that holds the archive. An archive without segments fits any.
+enum class BucketState : uint8_t {
+  kMarked,    // It has the archive's marker.
+  kUnmarked,  // It lacks only the marker, as far as can be told. An archive without messages fits any bucket.
+  kEmptied,   // Or it is another bucket.
+};
+Async<BucketState> InspectBucket(const ArchiveContext& context);
+// Fails for kEmptied.
 Async<Done> CheckBucket(const ArchiveContext& context);
 
 // Uploads the master's full segments in order, and adds each one to the catalog.

@@ -243,6 +243,19 @@ Async<Done> CatalogWriter::Refresh() {
   co_return committed;
 }
 
+Async<Done> CatalogWriter::AbandonUploads() {
+  const Edit edit = [this](Catalog& catalog) {
+    for (const SegmentRun& run : std::exchange(catalog.runs, {})) catalog.gap_bytes += run.end - run.begin;
+    catalog.last_gap = context_.env.clock().Wall();
+    catalog.queues.clear();
+    return Status();
+  };
+  const auto committed = co_await CommitDurably(edit);
+  if (committed.ok())
+    context_.env.log().Error("gave up the archived messages, because the bucket lacks them");
+  co_return ToResult(committed.status());
+}
+
 Async<Done> CatalogWriter::Change(ArchiveChange change) {
   const Edit edit = [this, change](Catalog& catalog) {
     const auto reject = [](std::string_view why) { return Status(StatusCode::kFailedPrecondition, why); };

@@ -53,6 +53,8 @@ class CatalogWriter final {
   // Creates the archive, and commits a catalog if the newest one is outdated. Call it on every replica.
   Async<Done> Refresh();
   Async<Done> Change(ArchiveChange change);
+  // Turns all uploaded segments into a gap.
+  Async<Done> AbandonUploads();
 
  private:
   Result<AppendRequest> BuildRecord(const Edit& edit);

@@ -57,12 +57,13 @@ class ArchiveRoutine final {
   }
   // When the last run began, if it has succeeded.
   std::optional<MonoTime> succeeded_at() const { return succeeded_at_; }
+  bool failed_with(StatusCode code) const { return last_code_ == code; }
   ArchiveErrors errors() const { return errors_.Get(); }  // Threads: any.
 
  private:
   Async<Done> Run(Async<Done> work) {
     const Result<Done> result = co_await work;
-    const StatusCode code = result.status().code();
+    const StatusCode code = last_code_ = result.status().code();
     const bool failed = !result.ok() && code != StatusCode::kCancelled;
     errors_.Record(failed ? result.status() : Status());
     // SelfRepair deals with corruption.
@@ -81,6 +82,7 @@ class ArchiveRoutine final {
   ArchiveErrorLog errors_;
   MonoTime next_run_{};
   MonoTime began_at_{};
+  StatusCode last_code_ = StatusCode::kOk;
   MonoTime failing_since_ = kNever;
   std::optional<MonoTime> succeeded_at_;
   Duration backoff_{};
@@ -112,11 +114,29 @@ struct TieredStore::Parts {
     return bucket.configured() ? env.NewExecutor(std::move(executor)) : nullptr;
   }
 
+  // Messages are abandoned only after their loss has been reported, and never by the command that ends a
+  // pause: after a move or a restore, a mistake in the address is more likely.
+  Async<Done> Change(ArchiveChange change) {
+    if (change == ArchiveChange::kResume && writer.may_change_bucket() &&
+        access.failed_with(StatusCode::kFailedPrecondition)) {
+      const Result<BucketState> state = co_await InspectBucket(context);
+      if (state.ok() && *state == BucketState::kEmptied) {
+        const Result<Done> abandoned = co_await writer.AbandonUploads();
+        access.EndBackoff();
+        upload.EndBackoff();
+        co_return abandoned;
+      }
+    }
+    const Result<Done> changed = co_await writer.Change(change);
+    co_return changed;
+  }
+
   void UpdateUploadHealth() {
     const MonoTime now = context.env.clock().Monotonic();
     const auto newest = context.catalogs.newest();
     const bool lags = context.commit_log.dispatched() - newest->end > context.commit_log.segment_bytes();
-    if (lags && !newest->paused) access.RepeatWithin(kBucketCheckIntervalDuringLag);
+    const bool waits = !writer.leading() || upload.unanswered_since() != kNever;
+    if (lags && waits && !newest->paused) access.RepeatWithin(kBucketCheckIntervalDuringLag);
     // An upload may take long, but a check of the bucket does so only if its packets are dropped.
     const MonoTime hanging_since = std::max(upload.unanswered_since(), access.unanswered_since());
     const bool failing =
@@ -356,7 +376,7 @@ ArchiveReport TieredStore::Report() const {
 }
 
 void TieredStore::Change(ArchiveChange change, Completion<Done> done) {
-  Spawn(parts_->context.executor, parts_->lifetime.token(), parts_->writer.Change(change), std::move(done));
+  Spawn(parts_->context.executor, parts_->lifetime.token(), parts_->Change(change), std::move(done));
 }
 
 void TieredStore::Verify(std::string cursor, VerifyDepth depth, Completion<ArchiveVerification> done) {

@@ -18,6 +18,7 @@ namespace orbitmq::store {
 namespace {
 
 constexpr Duration kDiskCheckInterval = std::chrono::seconds(1);
+constexpr Duration kHolderReportedAfter = std::chrono::seconds(30);
 constexpr int kSegmentsPerRound = 10;    // deleteFileBatchMax
 constexpr int kManualDeleteRounds = 20;  // MAX_MANUAL_DELETE_FILE_TIMES
 constexpr size_t kQueuesPerStep = 64;
@@ -107,7 +108,9 @@ LogUsage Retention::Usage() const {
                                                                                : "diskSpaceWarningLevelRatio";
   }
   if (!rules_.Get()->delete_unexpired) usage.limit_option = "cleanFileForciblyEnable";
-  if (const int64_t limit = SizeLimit(); limit > 0 && limit < usage.bytes_max) {
+  // With tiered storage, the size limit overrides nothing.
+  const int64_t limit = deps_.catalogs.exists() ? 0 : rules_.Get()->retention_bytes;
+  if (limit > 0 && limit < usage.bytes_max) {
     usage.bytes_max = limit;
     usage.limit_option = "retentionBytes";
   }
@@ -189,6 +192,7 @@ void Retention::Tick() {
   const MonoTime now = deps_.clock.Monotonic();
   if (now >= next_clean_) {
     if (rounds_at_any_hour_ > 0) --rounds_at_any_hour_;
+    UpdateHolder();
     BeginRound();
   } else if (pressure_ == Pressure::kDeleteOldest || nearly_full_) {
     // Delete between rounds too, because the disk may fill up faster than the rounds free space.
@@ -196,6 +200,27 @@ void Retention::Tick() {
     delete_task_.Signal();
   }
   if (deps_.commit_log.min() > trimmed_to_) trim_task_.Signal();
+}
+
+std::string Retention::HolderOf(const std::shared_ptr<SegmentFile>& oldest) const {
+  if (announced_segment_.lock() == oldest && !pending_releases_.empty()) return *pending_releases_.begin();
+  const bool expired = IsExpired(*oldest);
+  if (!expired && !nearly_full_ && !IsOutsideSizeLimit(*oldest)) return {};
+  if (deps_.catalogs.tiering() && oldest->end() > deps_.catalogs.newest()->end)
+    return "its upload to tiered storage";
+  const std::string light_queue = deps_.topics.light_queues().holder();
+  if (!expired && IsHeldByLightQueue(*oldest) && !light_queue.empty())
+    return StrCat("an unexpired message of the light queue ", light_queue);
+  const auto topic = expired ? deps_.topics.HolderBelow(oldest->end()) : std::nullopt;
+  return topic && nearly_full_ ? StrCat("the reserve.time of topic ", *topic) : std::string();
+}
+
+void Retention::UpdateHolder() {
+  const auto segments = deps_.commit_log.segments();
+  const MonoTime now = deps_.clock.Monotonic();
+  std::string holder = segments->size() < 2 ? std::string() : HolderOf(segments->front());
+  if (holder.empty() || held_.segment != deps_.commit_log.min()) held_ = {deps_.commit_log.min(), now};
+  holder_.Set(now - held_.since >= kHolderReportedAfter ? std::move(holder) : std::string());
 }
 
 void Retention::BeginRound() {
@@ -280,15 +305,18 @@ bool Retention::IsExpired(const SegmentFile& segment) const {
   return false;
 }
 
-// With tiered storage, the limit must not cost messages, and the archive does not serve light queues.
-int64_t Retention::SizeLimit() const {
+bool Retention::IsOutsideSizeLimit(const SegmentFile& segment) const {
   const int64_t limit = rules_.Get()->retention_bytes;
-  return limit > 0 && deps_.catalogs.AnyInLightQueues() ? 0 : limit;
+  return limit > 0 && deps_.commit_log.appended() - segment.end() >= limit;
 }
 
+bool Retention::IsHeldByLightQueue(const SegmentFile& segment) const {
+  return segment.end() > deps_.topics.light_queues().begin();
+}
+
+// With tiered storage, the limit must not cost messages.
 bool Retention::ExceedsSizeLimit(const SegmentFile& segment) const {
-  const int64_t limit = SizeLimit();
-  return limit > 0 && deps_.commit_log.appended() - segment.end() >= limit;
+  return IsOutsideSizeLimit(segment) && !IsHeldByLightQueue(segment);
 }
 
 bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
@@ -297,7 +325,7 @@ bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
 }
 
 bool Retention::IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const {
-  return segment.end() <= archived_end && !deps_.catalogs.AnyInLightQueues();
+  return segment.end() <= archived_end && !IsHeldByLightQueue(segment);
 }
 
 void Retention::UpdateRetainedFrom() {
@@ -329,16 +357,19 @@ bool Retention::IsReleased(const std::shared_ptr<SegmentFile>& oldest, bool outd
   if (announced_segment_.lock() != oldest) {
     announced_segment_ = oldest;
     release_lifetime_.Renew();
-    pending_releases_ = listeners_.size();
-    for (DeletionListener& listener : listeners_) {
-      listener({oldest->begin(), oldest->end(), release_lifetime_.GuardOn(deps_.disk_executor, [this] {
-                  if (--pending_releases_ == 0) delete_task_.Signal();
+    pending_releases_.clear();
+    for (auto& [name, listener] : listeners_) {
+      pending_releases_.insert(name);
+      listener({oldest->begin(), oldest->end(),
+                release_lifetime_.GuardOn(deps_.disk_executor, [this, user = name] {
+                  pending_releases_.erase(user);
+                  if (pending_releases_.empty()) delete_task_.Signal();
                 })});
     }
     // Even on a full disk, the listeners get a chance to report that they have nothing in it.
     return listeners_.empty();
   }
-  if (pending_releases_ == 0 || outdated_listeners) return true;
+  if (pending_releases_.empty() || outdated_listeners) return true;
   // A corrupt message keeps the services from copying the intact ones, which a repair can still save.
   if (!reserve_exhausted_ || deps_.has_read_failure()) return false;
   // The operator prefers rejected sends to a loss. Pending messages outlive their segment's retention time,
@@ -393,13 +424,13 @@ Progress Retention::DeleteSegment() {
       !IsReleased(oldest, follows_leader))
     return Progress::kIdle;
   --deletions_left_;
-  if (pending_releases_ > 0) RecordLoss(oldest->end());
+  if (!pending_releases_.empty()) RecordLoss(oldest->end());
   if (Status s = deps_.commit_log.DeleteOldestSegment(); !s.ok()) {
     deps_.log.Error("cannot delete an old log file", {{"status", s.ToString()}});
     return Progress::kIdle;
   }
   if (!loss_saved_) (void)SaveLoss();  // Before appends take the space.
-  if (follows_leader && pending_releases_ > 0) {
+  if (follows_leader && !pending_releases_.empty()) {
     deps_.repairs.Record(RepairKind::kFullDisk,
                          StrCat("its disk was full, so it deleted ", oldest->path(), " like its master"));
   }

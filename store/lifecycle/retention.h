@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -79,7 +81,11 @@ class Retention final {
   // Replaces the rules before it returns, and starts a cleaning round. Threads: one at a time.
   void SetRules(RetentionRules rules);
   // See MessageStore::AddDeletionListener.
-  void AddListener(DeletionListener listener) { listeners_.push_back(std::move(listener)); }
+  void AddListener(std::string name, DeletionListener listener) {
+    listeners_.emplace(std::move(name), std::move(listener));
+  }
+  // See MessageStore::Stats::log_holder. Threads: any.
+  std::string holder() const { return *holder_.Get(); }
   // See ReplicatedLog::SetLeaderRetention. Threads: one at a time.
   void SetLeader(const LeaderRetention& leader) { leader_.Set(leader); }
   // Whether `bytes` is negligible, or adding it keeps the root's disk within disk_ratio_max.
@@ -133,8 +139,11 @@ class Retention final {
   bool IsCheckpointed(LogOffset end);
   // Whether every listener has released the segment, or the disk is too full to wait for them.
   bool IsReleased(const std::shared_ptr<SegmentFile>& oldest, bool outdated_listeners);
-  int64_t SizeLimit() const;  // retention_bytes, or 0 while it does not apply.
-  // Whether the log has at least SizeLimit() bytes after this segment.
+  std::string HolderOf(const std::shared_ptr<SegmentFile>& oldest) const;
+  void UpdateHolder();
+  // Whether the log has at least retention_bytes after this segment.
+  bool IsOutsideSizeLimit(const SegmentFile& segment) const;
+  bool IsHeldByLightQueue(const SegmentFile& segment) const;
   bool ExceedsSizeLimit(const SegmentFile& segment) const;
   // Whether a topic with its own retention time needs the segment, or may need it.
   bool IsHeldByTopic(const SegmentFile& segment) const;
@@ -161,9 +170,14 @@ class Retention final {
   MonoTime next_clean_{};
   int deletions_left_ = 0;      // In the current round.
   int rounds_at_any_hour_ = 0;  // Remaining rounds that ignore deleteWhen, including the current one.
-  std::vector<DeletionListener> listeners_;
+  SnapshotCell<std::string> holder_;
+  struct Held {
+    LogOffset segment{-1};
+    MonoTime since{};
+  } held_;
+  std::map<std::string, DeletionListener> listeners_;
   std::weak_ptr<SegmentFile> announced_segment_;  // The segment last announced to the listeners.
-  size_t pending_releases_ = 0;                   // Listeners that have not released it yet.
+  std::set<std::string> pending_releases_;        // Listeners that have not released it yet.
   Lifetime release_lifetime_;                     // Renewed for each segment.
   LogOffset trimmed_to_{0};                       // Queues and index are trimmed up to here.
   LogOffset trim_target_{0};

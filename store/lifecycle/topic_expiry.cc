@@ -74,6 +74,7 @@ bool TopicExpiry::Hides(const MessageView& record) const {
 
 void TopicExpiry::Tick() {
   CHECK_ON(deps_.disk_executor);
+  light_queues_.Tick();
   if (!started() || scan_) return;
   const auto times = times_.Get();
   const MonoTime now = deps_.clock.Monotonic();
@@ -239,33 +240,39 @@ std::optional<std::string> TopicExpiry::HolderBelow(LogOffset end) const {
   if (scan->topics.empty()) return std::nullopt;
   const bool archived = end <= deps_.catalogs.newest()->end;
   std::optional<std::string> holder;
+  LogOffset holder_oldest = end;
   auto state = scan->topics.begin();
   for (const auto& [topic, time] : *scan->times) {
     const LogOffset oldest = state++->oldest_offset;
-    if (oldest >= end || (archived && ArchiveReplacesLog(topic))) continue;
+    if (oldest >= holder_oldest || (archived && end <= ArchiveServesBelow(topic))) continue;
     holder = topic;
-    end = oldest;
+    holder_oldest = oldest;
   }
   return holder;
 }
 
-bool TopicExpiry::ArchiveReplacesLog(const std::string& topic) const {
-  return deps_.catalogs.exists() && IsArchivedTopic(topic) && !deps_.catalogs.InLightQueues(topic);
+LogOffset TopicExpiry::ArchiveServesBelow(const std::string& topic) const {
+  if (!deps_.catalogs.exists() || !IsArchivedTopic(topic)) return {};
+  return deps_.catalogs.InLightQueues(topic) ? light_queues_.begin() : LogOffset{INT64_MAX};
 }
 
 TopicRetentionReport TopicExpiry::Report() const {
   const auto scan = last_scan_.Get();
-  if (scan->topics.empty()) return {};
   TopicRetentionReport report{.log = deps_.log_usage()};
+  if (scan->topics.empty()) return report;
   const auto segments = deps_.commit_log.segments();
   const LogOffset log_min = deps_.commit_log.min();
+  // Unlike lite topics, other light queues have no expiry of their own.
+  const std::string holder = light_queues_.holder();
+  const bool held_until_reserve_time = !holder.empty() && !IsLiteQueue(holder);
   auto state = scan->topics.begin();
   for (const auto& [topic, time] : *scan->times) {
-    const auto first = CommitLog::Find(*segments, std::max(log_min, state->oldest_offset));
-    const int64_t held =
-        first == nullptr || ArchiveReplacesLog(topic) ? 0 : report.log.expired_end - first->begin().value;
-    report.topics.push_back(
-        {topic, time, state->oldest_time, std::max<int64_t>(0, held), ArchiveReplacesLog(topic)});
+    const auto first =
+        CommitLog::Find(*segments, std::max({log_min, state->oldest_offset, ArchiveServesBelow(topic)}));
+    const int64_t held = first == nullptr ? 0 : report.log.expired_end - first->begin().value;
+    const bool tiered = deps_.catalogs.exists() && IsArchivedTopic(topic) &&
+                        !(held_until_reserve_time && deps_.catalogs.InLightQueues(topic));
+    report.topics.push_back({topic, time, state->oldest_time, std::max<int64_t>(0, held), tiered});
     ++state;
   }
   return report;

@@ -19,6 +19,7 @@
 #include "store/api/store_options.h"
 #include "store/api/topic_retention.h"
 #include "store/archive/catalog_log.h"
+#include "store/lifecycle/light_queue_hold.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
 
@@ -69,6 +70,7 @@ class TopicExpiry final : public TopicRetention {
   // The topic with the oldest unexpired message, if that message is below `end`. A topic whose messages there
   // can be read from the archive does not count.
   std::optional<std::string> HolderBelow(LogOffset end) const;
+  const LightQueueHold& light_queues() const { return light_queues_; }
   void CountOverride() { override_count_.fetch_add(1); }
 
  private:
@@ -103,10 +105,13 @@ class TopicExpiry final : public TopicRetention {
   // A log offset below `end` under which all of the topic's messages have expired, if any message has.
   std::optional<LogOffset> FloorOf(const std::string& topic, WallTime cutoff, LogOffset end) const;
   bool HidesByOwnClock() const;
-  bool ArchiveReplacesLog(const std::string& topic) const;
+  // How far the archive serves the topic's readers, if it reaches that far.
+  LogOffset ArchiveServesBelow(const std::string& topic) const;
   WallTime CutoffFor(std::chrono::hours time) const;
 
   Dependencies deps_;
+  LightQueueHold light_queues_{
+      {deps_.clock, deps_.disk_executor, deps_.commit_log, deps_.queues, deps_.catalogs}};
   SnapshotCell<TopicRetentionTimes> times_;
   SnapshotCell<Scan> last_scan_;  // The last complete scan.
   std::atomic<bool> started_{false};

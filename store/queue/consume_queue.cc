@@ -292,6 +292,7 @@ bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
     if (min_ == max_ || oldest_log_offset_ >= log_min.value) return false;
     if (end_log_offset_ != 0 && end_log_offset_ <= log_min.value) {
       min_ = max_;  // All of the queue's records have been deleted, so no read is needed.
+      oldest_log_offset_ = -1;
       if (batch_offsets_ != nullptr) batch_offsets_->min = batch_offsets_->max;
       return MarkBoundsDirty();
     }
@@ -300,7 +301,8 @@ bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
   const auto oldest = ReadUnits(before.min, 1);
   if (!oldest.empty() && !IsFiller(oldest[0]) && oldest[0].log_offset >= log_min) {
     const MutexLock lock(mutex_);
-    oldest_log_offset_ = std::min(oldest[0].log_offset.value, end_log_offset_ - 1);
+    if (min_ == before.min.value)
+      oldest_log_offset_ = std::min(oldest[0].log_offset.value, end_log_offset_ - 1);
     return false;
   }
   const auto min = UnitChecker(*this).FirstToKeep(log_min, before);
@@ -311,9 +313,26 @@ bool ConsumeQueue::AdvanceMin(LogOffset log_min) {
   const int64_t raised = std::max(min_, std::min(min->value, max_));
   if (raised == min_) return false;
   min_ = raised;
+  oldest_log_offset_ = -1;
   if (batch_offsets_ != nullptr)
     batch_offsets_->min = std::min(std::max(*offset, batch_offsets_->min), batch_offsets_->max);
   return MarkBoundsDirty();
+}
+
+std::optional<LogOffset> ConsumeQueue::OldestLogOffset() {
+  QueueOffset min;
+  {
+    const MutexLock lock(mutex_);
+    if (removed_ || min_ == max_) return std::nullopt;
+    if (oldest_log_offset_ >= 0) return LogOffset{oldest_log_offset_};
+    min = {min_};
+  }
+  const auto oldest = ReadUnits(min, 1);
+  if (oldest.empty() || IsFiller(oldest[0])) return LogOffset{0};
+  const MutexLock lock(mutex_);
+  const int64_t offset = std::min(oldest[0].log_offset.value, end_log_offset_ - 1);
+  if (min_ == min.value) oldest_log_offset_ = offset;
+  return LogOffset{offset};
 }
 
 void ConsumeQueue::MarkRemoved() {

@@ -97,6 +97,10 @@ class ConsumeQueue final {
   // The unit just below range().min; nullopt if it is a filler, or its file has been deleted.
   Result<std::optional<QueueUnit>> LastHiddenUnit() const { return UnitBefore(unit_range().min); }
 
+  // Where the oldest visible record starts; nullopt if there is none, and 0 if its unit is unreadable. Reads
+  // a file only once per minimum.
+  std::optional<LogOffset> OldestLogOffset();
+
   // The first offset that this process wrote in the last two spans of the log (QueueFiles::span_bits), or
   // INT64_MAX. Units from there on are most likely in the page cache. Reads no file.
   QueueOffset FirstRecentOffset(LogOffset log_end) const;
@@ -188,7 +192,7 @@ class ConsumeQueue final {
   int64_t first_in_span_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t first_recent_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   int64_t end_log_offset_ ORBITMQ_GUARDED_BY(mutex_) = 0;
-  // No visible record starts below this log offset; -1 if unknown. Saves AdvanceMin a read per queue.
+  // Where the record of unit min_ starts; -1 if unknown. Saves AdvanceMin a read per queue.
   int64_t oldest_log_offset_ ORBITMQ_GUARDED_BY(mutex_) = -1;
   std::unique_ptr<std::string> tail_ ORBITMQ_GUARDED_BY(mutex_);  // Null when empty.
   // The file containing unit `written_` still needs fillers.

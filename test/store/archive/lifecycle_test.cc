@@ -440,6 +440,45 @@ TEST_F(ArchiveTest, WrongOrMissingBucket_IsAnOutageThatNamesTheOption) {
   EXPECT_EQ(DataObjects(), 4);
 }
 
+TEST_F(ArchiveTest, LifecycleRuleRemovesTheMarker_UploadsContinue) {
+  ArchiveSegments(2);
+  const std::string marker = Report().directory + "archive";
+  ASSERT_EQ(bucket_.objects.erase(marker), 1u);
+  RunFor(minutes(2));
+  EXPECT_EQ(Report().access.current, "");
+  ArchiveSegments(1);
+  EXPECT_TRUE(bucket_.objects.contains(marker));
+  EXPECT_EQ(Replay(), "0-29");
+}
+
+TEST_F(ArchiveTest, LifecycleRuleEmptiesAnExpiredArchive_UploadsContinue) {
+  deletion_delay_ = hours(1000);  // The catalog still lists the segments.
+  ArchiveSegments(2);
+  Pass(default_retention_ + hours(1));
+  bucket_.objects.clear();
+  ArchiveSegments(1);
+  EXPECT_EQ(Replay(), "20-29");
+  EXPECT_EQ(Report().gap_bytes, 0);
+}
+
+TEST_F(ArchiveTest, EmptiedBucket_WaitsUntilResumeGivesUpItsMessages) {
+  ArchiveSegments(2);
+  bucket_.objects.clear();
+  AddSegments(1);
+  RunFor(minutes(1));
+  EXPECT_PRED_FORMAT2(IsSubstring, "--resume gives up the 20 archived messages", Report().access.current);
+  ASSERT_TRUE(Change(ArchiveChange::kPause).ok());
+  ASSERT_TRUE(Change(ArchiveChange::kResume).ok());
+  RunFor(minutes(1));
+  EXPECT_TRUE(bucket_.objects.empty());
+  ASSERT_TRUE(Change(ArchiveChange::kResume).ok());
+  AwaitLocalDeletion();
+  Pass(deletion_delay_ * 2);
+  EXPECT_EQ(Replay(), "20-29");
+  EXPECT_EQ(Report().gap_bytes, 2 * options.segment_bytes);
+  EXPECT_TRUE(Verify()->problems.empty());
+}
+
 TEST_F(ArchiveTest, Discard_ReleasesTheLogAndLeavesTheObjects) {
   ArchiveSegments(2);
   EXPECT_EQ(Change(ArchiveChange::kDiscard).code(), StatusCode::kFailedPrecondition);

@@ -398,6 +398,30 @@ TEST_F(ArchiveRequestsTest, LightQueues_HoldTheLogForTheirTopicsReserveTime) {
   EXPECT_TRUE(GetsDeleted(light));
 }
 
+TEST_F(ArchiveRequestsTest, LiteTopics_HoldTheLogOnlyFromTheirOldestUnexpiredMessage) {
+  options_.enable_lmq = options_.enable_multi_dispatch = true;
+  options_.lite_expiration_min = seconds(1);
+  StartTiered("a");
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "needs +lite.topic.expiration",
+                      CreateTopic("L", 2, 6, "+message.type=LITE").remark);
+  ASSERT_EQ(CreateTopic("L", 2, 6, "+message.type=LITE,+lite.topic.expiration=10,+reserve.time=100").code, 0);
+  EXPECT_NE(CreateTopic("L", 2, 6, "-lite.topic.expiration").code, 0);
+  ASSERT_EQ(Send({.topic = "L", .body = "1", .properties = "__LITE_TOPIC\1first\2"}).code, 0);
+  const std::string first = Seal();
+  Run(minutes(8));
+  EXPECT_TRUE(broker_env_->files().Exists(first));
+  const auto info = BodyOf<proto::KVTable>(caller_->CallWithoutHeader(RequestCode::kGetBrokerRuntimeInfo));
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "first", info.table.at("commitLogHeldBy"));
+  ASSERT_EQ(Send({.topic = "L", .body = "2", .properties = "__LITE_TOPIC\1second\2"}).code, 0);
+  const std::string second = Seal();
+  Run(minutes(6));
+  EXPECT_FALSE(broker_env_->files().Exists(first));
+  EXPECT_TRUE(broker_env_->files().Exists(second));
+  Run(minutes(8));
+  EXPECT_FALSE(broker_env_->files().Exists(second));
+  EXPECT_EQ(Replay({.topic = "L"}), "12");
+}
+
 TEST_F(ArchiveRequestsTest, PendingTimers_OutliveTheirSegmentWithoutTheBucket) {
   StartTiered("");
   ASSERT_EQ(Send({.body = "t", .properties = "TIMER_DELAY_SEC\00190\2"}).code, 0);

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "remoting/protocol/bodies/cluster/server_version.h"
+#include "store/log/segment_file.h"
 #include "test/broker/transaction/transactions_fixture.h"
 #include "test/sim/sim_object_store.h"
 
@@ -22,46 +23,98 @@ class ArchiveTransactionsTest : public TransactionsTest {
     Start(options_);
     EXPECT_EQ(caller_->Call(RequestCode::kRaiseFormatLevel, proto::RaiseFormatLevelRequestHeader{2}).code, 0);
     const HalfMessage half = SendHalf("a");
-    for (int i = 0; i < 10; ++i) Send({.topic = "Filler", .body = std::string(16'000, 'x')});
-    Run(seconds(60));
+    EvictLog();
     EXPECT_EQ(ListOpenTransactions().count, 1);
     return half;
   }
-  void ExpectSegmentIsDeleted() {
-    Run(seconds(15));
-    EXPECT_FALSE(broker_env_->files().Exists("/data/commitlog/00000000000000000000"));
+  std::string RuntimeInfo(const std::string& key) {
+    return BodyOf<proto::KVTable>(caller_->CallWithoutHeader(RequestCode::kGetBrokerRuntimeInfo)).table[key];
   }
+  int64_t LogEnd() { return std::stoll(RuntimeInfo("commitLogMaxOffset")); }
+  void FillSegment() {
+    for (int i = 0; i < 9; ++i) Send({.topic = "Filler", .body = std::string(16'000, 'x')});
+  }
+  void EvictLog() {
+    const int64_t segment = LogEnd() - LogEnd() % options_.mapped_file_size_commit_log;
+    FillSegment();
+    Run(seconds(25));
+    EXPECT_FALSE(broker_env_->files().Exists("/data/commitlog/" + store::OffsetFileName(segment)));
+  }
+  Texts Discarded() { return Bodies(std::string(names::kTransCheckMaxTimeTopic), 0); }
 
   BrokerOptions options_ = Options();
   sim::SimBucket bucket_{scheduler_};
 };
 
-TEST_F(ArchiveTransactionsTest, FullDiskWithoutForcedDeletion_CanStillCommit) {
-  options_.clean_file_forcibly_enable = false;
-  const HalfMessage half = ArchiveOpenTransaction();
-  broker_host_.disk.OccupyPercent(92);
-  Run(seconds(60));
-  broker_host_.disk.OccupyPercent(100);
-  Run(seconds(60));
-  broker_host_.disk.OccupyPercent(92);
-  Run(seconds(2));
-  EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kSuccess);
-  ExpectSegmentIsDeleted();
+TEST_F(ArchiveTransactionsTest, CommitThatNamesADeletedSegment_IsResolvedByACheck) {
+  const HalfMessage old = ArchiveOpenTransaction();
+  EvictLog();
+  EXPECT_NE(EndTransaction(old, kCommit).code, ResponseCode::kSuccess);
+  const auto checks = RegisterProducer(*caller_);
+  Run(seconds(5));
+  ASSERT_EQ(checks->size(), 1u);
+  EXPECT_EQ(checks->front().JoinedBody().view().find("ORBITMQ_MOVED"), std::string::npos);
+  const auto check = proto::DecodeHeader<proto::CheckTransactionStateRequestHeader>(checks->front());
+  auto commit = EndHeader(old, kCommit);
+  commit.tran_state_table_offset = check->tran_state_table_offset;
+  commit.commit_log_offset = check->commit_log_offset;
+  EXPECT_EQ(caller_->Call(RequestCode::kEndTransaction, commit).code, ResponseCode::kSuccess);
+  Run(seconds(1));
   EXPECT_EQ(Bodies("T"), Texts{"a"});
+  EXPECT_EQ(ListOpenTransactions().count, 0);
 }
 
-TEST_F(ArchiveTransactionsTest, ForcedDeletion_DiscardsIt) {
+TEST_F(ArchiveTransactionsTest, Copies_KeepTheCountAndThePaceOfChecks) {
+  options_.transaction_check_max = 5;
+  options_.transaction_check_interval = seconds(60);
+  ArchiveOpenTransaction();
+  auto checks = RegisterProducer(*caller_);
+  for (int i = 0; i < 6; ++i, SendHeartbeat(*caller_)) EvictLog();
+  ASSERT_EQ(checks->size(), 3u);  // The third does not count yet.
+  Stop();
+  Start(options_);
+  checks = RegisterProducer(*caller_);
+  RunWithHeartbeats(*caller_, seconds(300));
+  EXPECT_EQ(checks->size(), 3u);
+  EXPECT_EQ(Discarded(), Texts{"a"});
+}
+
+TEST_F(ArchiveTransactionsTest, Copies_KeepTheAgeAcrossARestart) {
+  ArchiveOpenTransaction();
+  broker_host_.skew += hours(71);
+  EvictLog();
+  Stop();
+  Start(options_);
+  Run(seconds(1));
+  EXPECT_EQ(ListOpenTransactions().count, 1);
+  broker_host_.skew += hours(2);
+  EvictLog();
+  EXPECT_EQ(Discarded(), Texts{"a"});
+}
+
+TEST_F(ArchiveTransactionsTest, NearlyFullDisk_DoesNotDiscardIt) {
   ArchiveOpenTransaction();
   broker_host_.disk.OccupyPercent(87);
-  ExpectSegmentIsDeleted();
-  EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{"a"});
+  EvictLog();
+  EXPECT_EQ(ListOpenTransactions().count, 1);
 }
 
-TEST_F(ArchiveTransactionsTest, OlderThanFileReservedTime_DiscardsIt) {
+TEST_F(ArchiveTransactionsTest, TopicDeleted_IsNotCopiedIntoItsSuccessor) {
   ArchiveOpenTransaction();
-  broker_host_.skew += hours(73);
-  ExpectSegmentIsDeleted();
-  EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{"a"});
+  ASSERT_EQ(DeleteTopic("T").code, 0);
+  EvictLog();
+  EXPECT_EQ(ListOpenTransactions().count, 0);
+}
+
+TEST_F(ArchiveTransactionsTest, MoreThanTheLogMayHold_AreNotCopiedForever) {
+  ArchiveOpenTransaction();
+  for (int i = 0; i < 30; ++i) SendHalf(std::to_string(i), "pad\1" + std::string(16'000, 'x') + "\2");
+  Run(seconds(120));
+  const int64_t end = LogEnd();
+  Run(seconds(120));
+  EXPECT_EQ(LogEnd(), end);
+  EXPECT_EQ(ListOpenTransactions().count, 31);
+  EXPECT_EQ(RuntimeInfo("commitLogHeldBy"), "the pending messages of transactions");
 }
 
 }  // namespace

@@ -391,8 +391,9 @@ TEST_F(RetentionTest, BeforeDeletion_KeepsFileUntilAllListenersRelease) {
   Open();
   std::vector<ExpiringSegment> first;
   std::vector<ExpiringSegment> second;
-  store().AddDeletionListener([&first](ExpiringSegment file) { first.push_back(std::move(file)); });
-  store().AddDeletionListener([&second](ExpiringSegment file) { second.push_back(std::move(file)); });
+  store().AddDeletionListener("test", [&first](ExpiringSegment file) { first.push_back(std::move(file)); });
+  store().AddDeletionListener("second",
+                              [&second](ExpiringSegment file) { second.push_back(std::move(file)); });
   WriteSegments(5);
   RunFor(seconds(60));
   ASSERT_EQ(first.size(), 1u);
@@ -412,7 +413,8 @@ TEST_F(RetentionTest, BeforeDeletion_KeepsFileUntilAllListenersRelease) {
 TEST_F(RetentionTest, BeforeDeletion_DiskIsFull_DeletesWithoutWaitingForListeners) {
   Open();
   std::vector<ExpiringSegment> announced;
-  store().AddDeletionListener([&announced](ExpiringSegment file) { announced.push_back(std::move(file)); });
+  store().AddDeletionListener("test",
+                              [&announced](ExpiringSegment file) { announced.push_back(std::move(file)); });
   WriteSegments(20);
   RunFor(seconds(20));
   disk().SetSpaceLimit(disk().UsedBytes() * 100 / 88);
@@ -435,7 +437,8 @@ TEST_F(RetentionTest, BeforeDeletion_DiskIsFullAndForcedDeletionOff_WaitsForList
   options.retention = std::chrono::hours(1);
   Open();
   std::vector<ExpiringSegment> announced;
-  store().AddDeletionListener([&announced](ExpiringSegment file) { announced.push_back(std::move(file)); });
+  store().AddDeletionListener("test",
+                              [&announced](ExpiringSegment file) { announced.push_back(std::move(file)); });
   WriteSegments(3);
   RunFor(seconds(20));
   disk().SetSpaceLimit(disk().UsedBytes());
@@ -450,7 +453,7 @@ TEST_F(RetentionTest, BeforeDeletion_DiskIsFullAndForcedDeletionOff_WaitsForList
 
 TEST_F(RetentionTest, BeforeDeletion_DiskIsFullAndAMessageIsCorrupt_WaitsForTheRepair) {
   Open();
-  store().AddDeletionListener([](const ExpiringSegment&) {});
+  store().AddDeletionListener("test", [](const ExpiringSegment&) {});
   WriteSegments(3);
   RunFor(seconds(20));
   const auto flip = [this] { disk().FlipBit("/store/commitlog/" + OffsetFileName(0), 100, 0); };
@@ -466,7 +469,7 @@ TEST_F(RetentionTest, BeforeDeletion_DiskIsFullAndAMessageIsCorrupt_WaitsForTheR
 
 TEST_F(RetentionTest, LossOfPendingMessages_IsSavedOnceThereIsSpace) {
   Open();
-  store().AddDeletionListener([](const ExpiringSegment&) {});
+  store().AddDeletionListener("test", [](const ExpiringSegment&) {});
   WriteSegments(1);
   RunFor(seconds(20));
   disk().SetQuota(1);

@@ -227,7 +227,7 @@ TEST_F(TopicExpiryTest, Follower_HidesNothingUntilItsTimesAreConfirmed) {
 
 TEST_F(TopicExpiryTest, PendingMessagesDeletedOnAFullDisk_LossIsRemembered) {
   OpenWith({});
-  store().AddDeletionListener([](ExpiringSegment) {});
+  store().AddDeletionListener("test", [](ExpiringSegment) {});
   FillSegments(3);
   Pass(hours(73));
   ASSERT_EQ(store().coverage().lost_below.value, 0);
@@ -240,7 +240,7 @@ TEST_F(TopicExpiryTest, PendingMessagesDeletedOnAFullDisk_LossIsRemembered) {
 
 TEST_F(TopicExpiryTest, PendingMessagesDeletedOnAFullDisk_LossIsSavedFirst) {
   OpenWith({});
-  store().AddDeletionListener([](ExpiringSegment) {});
+  store().AddDeletionListener("test", [](ExpiringSegment) {});
   FillSegments(3);
   Pass(hours(73));
   std::vector<std::string> paths;

@@ -260,11 +260,14 @@ void ProbeAccess(Cluster& cluster, ClusterSnapshot& snapshot) {
 
 // Failures are ignored, because Apache's brokers do not support the request.
 void ProbeTopicRetention(Cluster& cluster, ClusterSnapshot& snapshot) {
-  const auto has_time = [](const auto& topic) { return proto::ReserveTimeOf(topic.second).has_value(); };
+  const auto has_time = [](const auto& topic) {
+    return proto::ReserveTimeOf(topic.second) || proto::IsLiteParent(topic.second);
+  };
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     if (std::ranges::none_of(broker.topics, has_time)) continue;
     const auto retention = QueryTopicRetention(cluster, *ParseEndpoint(broker.address));
     if (!Answered(cluster, retention)) continue;
+    ExamineLiteExpiration(broker, *retention, snapshot.topic_retention);
     for (const auto& [at_risk, what, remedy] : ExamineTopicRetention(*retention)) {
       snapshot.topic_retention.push_back(
           {at_risk ? Severity::kWarning : Severity::kHint, LocationOf(broker), what, remedy});

@@ -201,6 +201,7 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
     versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), LocationOf(broker));
     ExamineDisk(broker, findings);
     ExamineRepairs(broker, findings);
+    ExamineLogHolder(broker, findings);
     for (Finding& finding : ExamineTimers(ParseTimerStats(broker.runtime), LocationOf(broker))) {
       findings.push_back(std::move(finding));
     }
@@ -277,7 +278,8 @@ void ExamineReplication(const BrokerSnapshot& master, size_t slaves, FindingList
                  " and haListenPort, and any firewalls"));
   }
   for (const proto::HAConnectionRuntimeInfo& slave : connected) {
-    if (proto::CaughtUp(slave)) continue;
+    // The controllers say why a slave without any lag is outside the in-sync set.
+    if (proto::CaughtUp(slave) || (HasController(master) && slave.diff == 0)) continue;
     Warning(findings, LocationOf(master),
             StrCat("slave ", slave.addr, " has not caught up: ", LagText(slave), " behind"),
             "watch mqadmin haStatus; if the slave does not catch up, check its disk and network");

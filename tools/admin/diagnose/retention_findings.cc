@@ -2,11 +2,14 @@
 #include "tools/admin/diagnose/retention_findings.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/text/plural.h"
 
@@ -206,6 +209,40 @@ std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionB
          "none if this is intended; to free the space, lower reserve.time with mqadmin updateTopic"});
   }
   return findings;
+}
+
+void ExamineLiteExpiration(const BrokerSnapshot& broker, const proto::TopicRetentionBody& log,
+                           FindingList& findings) {
+  using std::chrono::hours;
+  using std::chrono::minutes;
+  if (!broker.archive || !HasBucket(broker.archive->state)) return;
+  std::pair<minutes, std::string> longest;
+  for (const auto& [name, topic] : broker.topics) {
+    if (!proto::IsLiteParent(topic)) continue;
+    const minutes retained = proto::ReserveTimeOf(topic).value_or(hours(log.file_reserved_hours));
+    longest =
+        std::max(longest, {std::min(retained, proto::LiteExpirationOf(topic).value_or(retained)), name});
+  }
+  // The local log is short, so only its first minutes count as a burst.
+  const double log_minutes = std::max(10.0, static_cast<double>(log.log_age_ms) / 60'000);
+  const double needed =
+      static_cast<double>(log.log_bytes) / log_minutes * static_cast<double>(longest.first.count());
+  if (needed <= static_cast<double>(log.log_bytes_max)) return;
+  findings.push_back({Severity::kWarning, LocationOf(broker),
+                      StrCat("the lite topics of ", Printable(longest.second),
+                             " keep the log on the local disk for at least ", longest.first.count(),
+                             " minutes, which needs ", RetentionSizeText(needed), ", but there is space for ",
+                             RetentionSizeText(static_cast<double>(log.log_bytes_max))),
+                      "set a shorter lite.topic.expiration with mqadmin updateTopic, or add disk space"});
+}
+
+void ExamineLogHolder(const BrokerSnapshot& broker, FindingList& findings) {
+  const auto holder = broker.runtime.find("commitLogHeldBy");
+  if (holder == broker.runtime.end()) return;
+  findings.push_back(
+      {Severity::kHint, LocationOf(broker),
+       StrCat("the oldest segment is due for deletion, but is kept for ", Printable(holder->second, 512)),
+       "none while the disk has space; otherwise see the broker's log, or purge the topic"});
 }
 
 bool UploadsAreOverdue(const BrokerSnapshot& broker) {

@@ -19,6 +19,14 @@ struct RetentionFinding {
 // log's average growth rate, and those that keep the most disk space. Names at most five topics of each kind.
 std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionBody& broker);
 
+// Reports the parent of lite topics that holds the longest part of the log, if the broker uses tiered storage
+// and its disk is too small for that part.
+void ExamineLiteExpiration(const BrokerSnapshot& broker, const proto::TopicRetentionBody& log,
+                           FindingList& findings);
+
+// Reports what keeps a broker from deleting its oldest segment.
+void ExamineLogHolder(const BrokerSnapshot& broker, FindingList& findings);
+
 // Reports replicas, and replica groups of one cluster, that differ in proto::kRetentionOptions. Does no I/O.
 void ExamineRetentionOptions(const ClusterSnapshot& snapshot, FindingList& findings);
 

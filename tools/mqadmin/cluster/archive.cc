@@ -289,7 +289,7 @@ constexpr CliOption kArchiveOptions[] = {
      "with --verify: download every object and check its checksums"},
     {"", "pause", ValueKind::kFlag, Need::kOptional, "stop uploading and deleting objects"},
     {"", "resume", ValueKind::kFlag, Need::kOptional,
-     "with -b or -c: upload and delete objects again; after a restore, the original cluster must be gone"},
+     "with -b or -c: end a pause or a restore, or else give up the messages of an emptied bucket"},
     {"", "discard", ValueKind::kFlag, Need::kOptional,
      "with -b or -c: forget the archive and its messages, once no replica has tieredStoreUrl"}};
 

@@ -38,7 +38,6 @@ struct TopicRetentionEntry {
                  ORBITMQ_OPTIONAL(reserve_hours), ORBITMQ_OPTIONAL(tiered), ORBITMQ_OPTIONAL(topic))
 };
 
-// The members that describe the log are filled in only if some topic has its own retention time.
 struct TopicRetentionBody {
   int64_t file_reserved_hours = 0;
   // The option that determines log_bytes_max. cleanFileForciblyEnable: the broker rejects sends instead.

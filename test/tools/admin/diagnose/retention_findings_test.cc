@@ -62,6 +62,24 @@ TEST(RetentionFindingsTest, TieredTopic_NeedsNoDiskSpace) {
   EXPECT_TRUE(ExamineTopicRetention(broker).empty());
 }
 
+TEST(RetentionFindingsTest, LiteTopicsWithTieredStorage_NeedDiskSpaceForTheirExpiration) {
+  BrokerSnapshot broker{.cluster = "c", .name = "a", .id = 0, .address = "host:1"};
+  broker.archive.emplace().state = proto::ArchiveState::kOn;
+  auto& attributes = broker.topics["chat"].attributes;
+  attributes = {{"message.type", "LITE"}, {"reserve.time", "999"}, {"lite.topic.expiration", "12000"}};
+  FindingList findings;
+  ExamineLiteExpiration(broker, BrokerWithSpaceFor200Hours(), findings);
+  EXPECT_TRUE(findings.empty());
+  attributes["lite.topic.expiration"] = "12060";
+  ExamineLiteExpiration(broker, BrokerWithSpaceFor200Hours(), findings);
+  broker.runtime["commitLogHeldBy"] = "a message";
+  ExamineLogHolder(broker, findings);
+  ASSERT_EQ(findings.size(), 2u);
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "chat keep the log on the local disk for at least 12060",
+                      findings[0].what);
+  EXPECT_TRUE(findings[1].what.ends_with("is kept for a message"));
+}
+
 TEST(RetentionFindingsTest, ManyTopics_NamesTheLargestFive) {
   auto broker = BrokerWithSpaceFor200Hours();
   for (int i = 1; i <= 8; ++i)
