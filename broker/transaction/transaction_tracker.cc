@@ -392,6 +392,12 @@ bool TransactionTracker::Move(OpenTransaction& half) {
   if (!message.ok()) return !IsPermanentReadError(message.status());
   // The copy would not show that its topic has been deleted since the send.
   if (!CurrentDestination(message->view, *store_, deps_.topics).ok()) return false;
+  // Nor would it show a commit, once that has left the key index. The checker repeats the search.
+  if (half.maybe_committed || half.check_count == 0) {
+    const auto committed = BuildCommittedCopy(message->view);
+    const auto commit = committed.ok() ? SearchCommit(*committed, *store_) : KeySearch::kAbsent;
+    if (!commit.ok() || *commit == KeySearch::kFound) return !commit.ok();
+  }
   auto append = MakeAppend(MovedCopy(message->view, half), record_crc_);
   if (!append.ok()) return false;
   const int64_t bytes = std::ssize(append->draft.bytes);

@@ -50,6 +50,8 @@ class TransactionTracker final {
   TransactionMetrics& metrics() { return metrics_; }
   // Whether an acting master ended the transaction, in which case this log does not record the outcome.
   bool EndedElsewhere(LogOffset half) const { return ended_elsewhere_.contains(half.value); }
+  // Whether the half message is being copied forward.
+  bool IsMoving(const OpenTransaction& half) const { return moving_.contains(half.offset); }
   // The time before a transaction's first check, if its producer requested `seconds`.
   Duration ImmunityTime(int32_t seconds) const;
   bool ShouldDiscard(const OpenTransaction& half) const;

@@ -72,6 +72,7 @@ void CatalogLog::Publish(Catalog catalog, LogOffset record) {
   const LogOffset log_min = deps_.commit_log.min();
   std::erase_if(floors_, [&](const auto& floor) { return floor.second.at + next->segment_bytes < log_min; });
   newest_.swap(next);
+  if (next->exists() && next->directory != newest_->directory) generation_.fetch_add(1);
   exists_.store(newest_->exists());
   change_count_.fetch_add(1);
 }

@@ -52,7 +52,7 @@ class CatalogLog final {
   bool exists() const { return exists_.load(); }
   bool tiering() const { return exists() || expects_uploads_.load(); }
   uint64_t change_count() const { return change_count_.load(); }
-  // Increases with each Reload, after which ids of queues may have another meaning.
+  // Increases with each Reload and each new archive, after which ids of queues may have another meaning.
   uint64_t generation() const { return generation_.load(); }
   std::shared_ptr<const Catalog> newest() const;  // Never null.
   // The readable part of a queue, if it has one.

@@ -225,10 +225,7 @@ Async<Done> CatalogWriter::Refresh() {
           env.log().Warn("tiered storage cannot start yet", {{"reason", allowed.text()}});
         return Interrupted();
       }
-      std::string id;
-      ByteWriter(id).Write(env.NewRandom("archive-id").Next());
-      catalog = {.directory = StrCat(context_.options.prefix, ToHex(id), "/"), .end = log_min};
-      catalog.created_at = context_.commit_log.appended();
+      catalog = NewCatalog();
     }
     if (sets_retention) catalog.retention_ms = configured_ms;
     if (records_gap) gap_bytes = log_min - catalog.end;
@@ -243,11 +240,22 @@ Async<Done> CatalogWriter::Refresh() {
   co_return committed;
 }
 
+Catalog CatalogWriter::NewCatalog() {
+  std::string id;
+  ByteWriter(id).Write(archive_ids_.Next());
+  return {.directory = StrCat(context_.options.prefix, ToHex(id), "/"),
+          .end = context_.commit_log.min(),
+          .created_at = context_.commit_log.appended()};
+}
+
 Async<Done> CatalogWriter::AbandonUploads() {
   const Edit edit = [this](Catalog& catalog) {
-    for (const SegmentRun& run : std::exchange(catalog.runs, {})) catalog.gap_bytes += run.end - run.begin;
+    const Catalog old = std::exchange(catalog, NewCatalog());
+    catalog.retention_ms = old.retention_ms;
+    catalog.gap_bytes = old.gap_bytes;
+    for (const SegmentRun& run : old.runs)
+      catalog.gap_bytes += std::max<int64_t>(0, std::min(run.end, catalog.end) - run.begin);
     catalog.last_gap = context_.env.clock().Wall();
-    catalog.queues.clear();
     return Status();
   };
   const auto committed = co_await CommitDurably(edit);

@@ -53,10 +53,11 @@ class CatalogWriter final {
   // Creates the archive, and commits a catalog if the newest one is outdated. Call it on every replica.
   Async<Done> Refresh();
   Async<Done> Change(ArchiveChange change);
-  // Turns all uploaded segments into a gap.
+  // Starts a new archive from the local log. It has another directory, so the old objects are never deleted.
   Async<Done> AbandonUploads();
 
  private:
+  Catalog NewCatalog();
   Result<AppendRequest> BuildRecord(const Edit& edit);
   Async<Done> Append(const Edit& edit);
   std::optional<ArchivedQueue> Retained(const ArchivedQueue& queue) const;
@@ -69,6 +70,7 @@ class CatalogWriter final {
   const std::string restore_marker_;
   bool restored_;  // The log has no durable catalog that was written after a restore.
   const LogOffset log_end_at_start_;
+  Random archive_ids_ = context_.env.NewRandom("archive-id");
   bool retention_agreed_ = false;  // While this broker led, its option has covered the catalog's time.
   bool wait_logged_ = false;
   bool committing_ = false;

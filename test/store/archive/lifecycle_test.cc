@@ -463,7 +463,7 @@ TEST_F(ArchiveTest, LifecycleRuleEmptiesAnExpiredArchive_UploadsContinue) {
 
 TEST_F(ArchiveTest, EmptiedBucket_WaitsUntilResumeGivesUpItsMessages) {
   ArchiveSegments(2);
-  bucket_.objects.clear();
+  const auto elsewhere = std::exchange(bucket_.objects, {});
   AddSegments(1);
   RunFor(minutes(1));
   EXPECT_PRED_FORMAT2(IsSubstring, "--resume gives up the 20 archived messages", Report().access.current);
@@ -473,7 +473,9 @@ TEST_F(ArchiveTest, EmptiedBucket_WaitsUntilResumeGivesUpItsMessages) {
   EXPECT_TRUE(bucket_.objects.empty());
   ASSERT_TRUE(Change(ArchiveChange::kResume).ok());
   AwaitLocalDeletion();
-  Pass(deletion_delay_ * 2);
+  bucket_.objects.insert(elsewhere.begin(), elsewhere.end());
+  Pass(hours(2));
+  EXPECT_EQ(Verify()->orphans.size(), elsewhere.size()) << "the address may merely have been wrong";
   EXPECT_EQ(Replay(), "20-29");
   EXPECT_EQ(Report().gap_bytes, 2 * options.segment_bytes);
   EXPECT_TRUE(Verify()->problems.empty());

@@ -92,6 +92,17 @@ TEST_F(ArchiveTransactionsTest, Copies_KeepTheAgeAcrossARestart) {
   EXPECT_EQ(Discarded(), Texts{"a"});
 }
 
+TEST_F(ArchiveTransactionsTest, LateDuplicateOfACommittedHalf_IsNotCopiedBeyondItsCommit) {
+  ArchiveOpenTransaction();
+  const std::string immunity = "CHECK_IMMUNITY_TIME_IN_SECONDS\0013600\2";
+  ASSERT_EQ(EndTransaction(SendHalf("b", immunity), kCommit).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  SendHalf("b", immunity);
+  EvictLog();
+  EXPECT_EQ(ListOpenTransactions().count, 1);
+  EXPECT_EQ(Bodies("T"), Texts{"b"});
+}
+
 TEST_F(ArchiveTransactionsTest, NearlyFullDisk_DoesNotDiscardIt) {
   ArchiveOpenTransaction();
   broker_host_.disk.OccupyPercent(87);

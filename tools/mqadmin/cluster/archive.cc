@@ -209,6 +209,27 @@ Status CheckNoReplicaHasBucket(const ArchiveGroup& group) {
   return {};
 }
 
+std::string_view ArchiveAccessError(const proto::ArchiveReportBody& report) {
+  for (const auto& [count, current, operation] : report.errors) {
+    if (operation == "access") return current;
+  }
+  return {};
+}
+
+// A master that finds its bucket emptied would give up the messages.
+Status CheckNoSlaveFindsTheArchive(const ArchiveGroup& group) {
+  if (group.replicas.empty()) return {};
+  const proto::ArchiveReportBody& master = group.replicas.front().report;
+  if (master.state != proto::ArchiveState::kOn || ArchiveAccessError(master).empty()) return {};
+  for (const auto& [address, report] : group.replicas) {
+    if (!HasBucket(report.state) || !ArchiveAccessError(report).empty()) continue;
+    return {StatusCode::kFailedPrecondition, StrCat("nothing was changed: ", address.ToString(),
+                                                    " still finds the archive; correct the master's "
+                                                    "tieredStoreUrl or credentials, or retry in a minute")};
+  }
+  return {};
+}
+
 void WarnOfDiscardedContent(Session& session, const proto::ArchiveReportBody& report) {
   int64_t messages = 0;
   for (const proto::ArchiveTopicEntry& topic : report.topics) messages += topic.messages;
@@ -220,10 +241,8 @@ void WarnOfDiscardedContent(Session& session, const proto::ArchiveReportBody& re
 }
 
 void WarnOfArchiveAccess(Session& session, const proto::ArchiveReportBody& report) {
-  for (const auto& [count, current, operation] : report.errors) {
-    if (operation != "access" || current.empty()) continue;
-    session.Warn(StrCat("the master of ", report.broker_name, " cannot access the archive: ", current));
-  }
+  if (const std::string_view error = ArchiveAccessError(report); !error.empty())
+    session.Warn(StrCat("the master of ", report.broker_name, " cannot access the archive: ", error));
 }
 
 Status ChangeArchives(Session& session, const std::vector<ArchiveReplica>& masters,
@@ -276,6 +295,7 @@ Status RunArchive(Session& session) {
   }
   for (const auto& [name, group] : *groups) {
     if (Status s = args.Has("discard") ? CheckNoReplicaHasBucket(group) : Status(); !s.ok()) return s;
+    if (Status s = args.Has("resume") ? CheckNoSlaveFindsTheArchive(group) : Status(); !s.ok()) return s;
   }
   return ChangeArchives(session, masters, *action);
 }
