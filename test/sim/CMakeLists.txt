@@ -179,7 +179,7 @@ endif()
 orbitmq_script_test(NAME sim_tiered LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --tiered --seeds ${tiered_seeds} --more-seeds 3043)
 # These seeds cover each episode, a single broker and two replica groups.
-set(lite_seeds 1..6)
+set(lite_seeds 1..7)
 if(ORBITMQ_SANITIZE)
   set(lite_seeds 1..1)
 endif()

@@ -29,7 +29,7 @@ LiteLoad::LiteLoad(LiteClientHost& host, ElectedGroup& replicas)
     : host_(host), cluster_(host.cluster), replicas_(replicas), producer_(host.NewClient()) {
   for (const char* name : {kBlockedLiteTopic, "t1", "t2", "t3", "t4"}) messages_[name];
   CreateParent();
-  cluster_.PutTopic(replicas, kSeeker, 1, "+message.type=LITE");
+  cluster_.PutTopic(replicas, kSeeker, 1, "+message.type=LITE,+lite.topic.expiration=43200");
   PutLiteGroup(cluster_, replicas, kSeeker, {{proto::lite_attribute::kBindTopic, kSeeker}});
   using Model = LiteConsumers::Model;
   for (const Model model : {Model::kShared, Model::kExclusive, Model::kWildcard})

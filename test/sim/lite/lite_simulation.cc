@@ -112,6 +112,7 @@ class LiteRun final {
     options.tiered_store_url = "s3://bucket/sim";
     options.open_bucket = bucket_->opener();
     options.tiered_store_file_reserved_time = 10 * kRetention.count();
+    if (OneIn(2, "size")) options.retention_bytes = 1;
   }
 
   void Start() {
