@@ -40,6 +40,7 @@ bool IsHealthy(const BrokerHeartbeat& heartbeat) {
 // The replica that has the messages judges whether they have expired, because the one that deleted them may
 // have had a wrong clock or an outdated topic table.
 BrokerId MoreCompleteReplica(const GroupState& group, const BrokerHeartbeat& heartbeat) {
+  if (BugInjected(Bug::kElectIncomplete)) return kNoBroker;
   for (const BrokerId id : group.record.in_sync) {
     const BrokerHeartbeat* other = FindAlive(group, id);
     if (other == nullptr || !other->is_orbitmq()) continue;
@@ -57,8 +58,7 @@ BrokerId MoreCompleteReplica(const GroupState& group, const BrokerHeartbeat& hea
 auto Rank(const GroupState& group, BrokerId id) {
   const BrokerHeartbeat& heartbeat = group.heartbeats.at(id);
   const proto::BrokerStatusHeader& state = heartbeat.state;
-  const bool complete =
-      MoreCompleteReplica(group, heartbeat) == kNoBroker || BugInjected(Bug::kElectIncomplete);
+  const bool complete = MoreCompleteReplica(group, heartbeat) == kNoBroker;
   const int64_t lacks_below = complete ? 0 : state.log_begin;
   return std::tuple(!state.possibly_behind, state.possibly_behind ? 0 : -lacks_below, IsHealthy(heartbeat),
                     heartbeat.epoch, heartbeat.log_end, -lacks_below, -int64_t{heartbeat.priority}, -id);
@@ -204,6 +204,7 @@ std::string WhyLogIsShort(const GroupState& group, const BrokerHeartbeat& heartb
 // do not count, because equal replicas make them at slightly different times.
 bool CompletesMaster(const GroupState& group, const BrokerHeartbeat& successor,
                      const BrokerHeartbeat& master) {
+  if (BugInjected(Bug::kElectIncomplete)) return false;
   const int64_t lacked_below = master.state.log_begin_at_election;
   return MoreCompleteReplica(group, successor) == kNoBroker &&
          (successor.state.retained_from.value_or(INT64_MAX) < lacked_below ||
