@@ -103,7 +103,7 @@ inline constexpr BugName kBugNames[] = {
     {"skip-metadata-records", Bug::kSkipMetadataRecords, Scenario::kFeatures},
     {"forget-pending-reset", Bug::kForgetPendingReset, Scenario::kFeatures, 4},
     {"hide-by-own-clock", Bug::kHideByOwnClock, Scenario::kGroups, 2},
-    {"elect-incomplete", Bug::kElectIncomplete, Scenario::kGroups, 7},
+    {"elect-incomplete", Bug::kElectIncomplete, Scenario::kGroups, 10},
     {"slave-applies-disk-limit", Bug::kSlaveAppliesDiskLimit, Scenario::kGroups, 5},
     {"store-resends", Bug::kStoreResends, Scenario::kGroups},
     {"dedup-by-id-alone", Bug::kDedupByIdAlone, Scenario::kGroups},

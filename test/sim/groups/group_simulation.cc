@@ -206,12 +206,23 @@ class GroupRun final {
     for (BrokerNode* replica : replicas) target.retention.ExcuseDeletions(*replica);
   }
 
+  void RestartWithForcedDeletion(BrokerNode& replica, bool forced) {
+    replica.Kill(SimEnv::Loss::kProcess);
+    replica.options_for_next_start().clean_file_forcibly_enable = forced;
+    replica.Start();
+    cluster_.RunFor(seconds(3));
+    cluster_.AwaitHealthy();
+  }
+
   void FillOneDisk(Target& target) {
     AgeLog(target);
     BrokerNode& replica = AnyOf(target.group.replicas);
+    // Only forced deletion overrides reserve.time, and so leaves an incomplete replica.
+    RestartWithForcedDeletion(replica, true);
     replica.host().disk.OccupyPercent(random().Between(86, 95));
     cluster_.RunFor(cluster_.time().Between(2000, 5000));
     FreeDisks(target, {&replica});
+    RestartWithForcedDeletion(replica, false);
     const bool can_be_complete = target.retention.HasEligibleCompleteSlave();
     FailOver(target.group);
     if (can_be_complete) target.retention.CheckMasterIsComplete();
