@@ -151,12 +151,17 @@ void TransactionRequests::ApplyDecision(const Decision& decision, net::ServerReq
     return net::ReplyError(request, ResponseCode::kIllegalOperation, std::string(kReason));
   }
   if (commit) return tracker_.Commit(view, *half, std::move(request));
+  RollBack(*half, std::move(request));
+}
+
+void TransactionRequests::RollBack(OpenTransaction& half, net::ServerRequest request) {
   // The op message would not cover the copy, which a crash would then leave open.
-  if (tracker_.IsMoving(*half))
+  if (tracker_.IsMoving(half)) {
     return net::ReplyError(request, ResponseCode::kServiceNotAvailable,
                            "the transaction is being copied; try again");
-  const int64_t ended = half->offset;
-  tracker_.EndTransaction(*half, TransactionMetrics::End::kRolledBack);
+  }
+  const int64_t ended = half.offset;
+  tracker_.EndTransaction(half, TransactionMetrics::End::kRolledBack);
   tracker_.ReplyAfterOpMessage(ended, std::move(request), {});
 }
 

@@ -42,6 +42,7 @@ class TransactionRequests final {
   };
   void DrainEndRequests();
   void ApplyDecision(const Decision& decision, net::ServerRequest request);
+  void RollBack(OpenTransaction& half, net::ServerRequest request);
   // Returns the open half message that replaces `original`, or null. Blocks.
   OpenTransaction* ReplacementOf(const MessageView& original);
   std::optional<PutRejection> CheckEndRequest(const Decision& decision, const MessageView& half) const;
