@@ -255,34 +255,49 @@ void WarnOfArchiveAccess(Session& session, const proto::ArchiveReportBody& repor
     session.Warn(StrCat("the master of ", report.broker_name, " cannot access the archive: ", error));
 }
 
-// Returns how many segments there are.
-Result<int64_t> PreviewLaterUploads(Session& session, const ArchiveReplica& master) {
-  const std::string& name = master.report.broker_name;
-  const auto later = FindLaterUploads(session.cluster(), master.address);
-  const bool skips_later = session.args().Has("skip-later");
-  if (!later.ok()) {
-    const Status failure = later.status().Annotate(
-        StrCat("cannot list what ", name, " uploaded after the backup, which --skip-later abandons"));
-    if (!skips_later) return failure.Annotate("nothing was changed");
-    session.Warn(failure.text());
-    return 0;
-  }
-  if (later->later_segments == 0) return 0;
-  session.out().Line(StrCat(name, " uploaded ", Pluralize(later->later_segments, "segment"),
+void PrintLaterUploads(Session& session, const std::string& name,
+                       const proto::ArchiveVerificationBody& later) {
+  session.out().Line(StrCat(name, " uploaded ", Pluralize(later.later_segments, "segment"),
                             " after the backup, with about this many messages:"));
   session.out().TableHeader(kLaterTopicTable);
-  for (const auto& [emptied, messages, skipped, topic] : later->later_topics)
+  for (const auto& [emptied, messages, skipped, topic] : later.later_topics)
     session.out().Row(kLaterTopicTable, {name, topic, messages, skipped, Cell::YesNo(emptied)});
-  if (skips_later) return later->later_segments;
+}
+
+// Returns the report with the uploads after the backup, which has none unless the master was restored.
+Result<proto::ArchiveVerificationBody> PreviewLaterUploads(Session& session, const ArchiveReplica& master) {
+  if (!master.report.restored) return proto::ArchiveVerificationBody();
+  const std::string& name = master.report.broker_name;
+  auto later = FindLaterUploads(session.cluster(), master.address);
+  if (!later.ok()) {
+    return later.status().Annotate(
+        StrCat("cannot list what ", name, " uploaded after the backup, which --skip-later abandons"));
+  }
+  if (later->later_segments > 0) PrintLaterUploads(session, name, *later);
+  return later;
+}
+
+void WarnOfSkippedUploads(Session& session, const ArchiveReplica& master) {
+  const proto::ArchiveReportBody& report = master.report;
+  const auto later = PreviewLaterUploads(session, master);
+  if (!later.ok()) session.Warn(later.status().text());
+  if (report.later_bytes > 0) session.Warn(LaterUploadsText(report.broker_name, report));
+  if (report.later_bytes > 0 || (later.ok() && later->later_segments > 0))
+    session.Warn(StrCat("--skip-later abandons these messages of ", report.broker_name, " permanently"));
+}
+
+// Returns whether the master has anything to append.
+Result<bool> WarnOfAppendedUploads(Session& session, const ArchiveReplica& master) {
+  const auto later = PreviewLaterUploads(session, master);
+  if (!later.ok()) return later.status().Annotate("nothing was changed");
   if (std::ranges::any_of(later->later_topics, &proto::LaterTopicEntry::skipped_messages)) {
     session.Warn(
         "messages of queues that the backup lacks are skipped; to keep them, first create their topics or "
-        "add "
-        "queues, until --dry-run shows none");
+        "add queues, until --dry-run shows none");
   }
   if (std::ranges::any_of(later->later_topics, &proto::LaterTopicEntry::emptied))
     session.Warn("a topic that was deleted or purged since the backup lacks the messages sent in between");
-  return later->later_segments;
+  return later->later_segments > 0 || master.report.later_bytes > 0;
 }
 
 // The master needs no client for this, and its successor continues.
@@ -320,15 +335,13 @@ Status ChangeArchives(Session& session, const std::vector<ArchiveReplica>& maste
     if (action.name == "discard") WarnOfDiscardedContent(session, report);
     if (action.name != "resume") continue;
     WarnOfArchiveAccess(session, report);
-    const Result<int64_t> later = report.restored ? PreviewLaterUploads(session, {address, report}) : 0;
-    if (!later.ok()) return later.status();
-    if (*later == 0 && report.later_bytes == 0) continue;
     if (skips_later) {
-      if (report.later_bytes > 0) session.Warn(LaterUploadsText(report.broker_name, report));
-      session.Warn(StrCat("--skip-later abandons these messages of ", report.broker_name, " permanently"));
-    } else {
-      appending.push_back({address, report});
+      WarnOfSkippedUploads(session, {address, report});
+      continue;
     }
+    const Result<bool> appends = WarnOfAppendedUploads(session, {address, report});
+    if (!appends.ok()) return appends.status();
+    if (*appends) appending.push_back({address, report});
   }
   session.Warn(action.warning);
   const std::string what = StrCat(action.name, " the archive");

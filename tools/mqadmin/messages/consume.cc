@@ -10,7 +10,7 @@
 
 #include "common/base/strings.h"
 #include "common/filter/message_filter.h"
-#include "remoting/protocol/bodies/topics/lite_topics.h"
+#include "common/message/lite_topic.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/query/messages/queue_reading.h"
@@ -224,8 +224,7 @@ class TopicReader final {
     auto records = DecodeMessages(reply.body.view(), queue.span.queue.broker_name);
     if (!records.ok()) return records.status();
     for (const ShownMessage& message : SplitBatches(*std::move(records), queue.span.begin)) {
-      const auto lite = options_.lite_topic.empty() ? std::nullopt : proto::LitePositionOf(message.view);
-      const int64_t offset = lite ? lite->offset : message.view.queue_offset.value;
+      const int64_t offset = message.OffsetIn(queue.span.queue.topic);
       if (options_.left == 0) return {};
       if (options_.until_end && offset >= queue.span.end) break;
       if (options_.filter != nullptr && !options_.filter->MatchesProperties(message.view.properties))

@@ -22,6 +22,8 @@ class SecurityDirectory final {
 
   std::string PathOf(std::string_view name) const;
   bool Exists(std::string_view name) const { return files_.Exists(PathOf(name)); }
+  // Whether the file exists or has been added.
+  bool Has(std::string_view name) const { return Exists(name) || Read(name).ok(); }
   // Prefers the content that was added.
   Result<std::string> Read(std::string_view name) const;
   // Returns the error of `content`, if any. Add each name at most once.

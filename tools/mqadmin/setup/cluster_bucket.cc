@@ -94,8 +94,9 @@ Result<std::optional<ClusterBucket>> ProvideBucket(Session& session, SecurityDir
   }
   auto bucket = LoadBucket(directory);
   if (!bucket.ok()) return bucket.status();
-  if (directory.Exists(kBucketCredentialsFile) || directory.Read(kBucketCredentialsFile).ok())
-    bucket->files.emplace_back(kBucketCredentialsFile);
+  // An unreadable file counts too, so that it causes an error when it is copied.
+  bucket->has_credentials = directory.Has(kBucketCredentialsFile);
+  if (bucket->has_credentials) bucket->files.emplace_back(kBucketCredentialsFile);
   return std::optional(*std::move(bucket));
 }
 

@@ -18,6 +18,7 @@ struct ClusterBucket {
   std::string location{};            // "s3://BUCKET[/PREFIX]", without a slash at the end.
   std::string query{};               // Empty, or "?NAME=VALUE&...".
   std::vector<std::string> files{};  // The files of the cluster's directory that each broker's host needs.
+  bool has_credentials = false;      // Whether `files` includes kBucketCredentialsFile.
 };
 
 // Saves the option --bucket with its credentials and CA, or else loads the saved bucket. Empty if the cluster

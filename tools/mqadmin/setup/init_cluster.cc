@@ -69,7 +69,7 @@ Status InitCluster(Session& session) {
   const auto shared = directory.Read("server.conf");
   if (shared.ok() && !ParseProperties(*shared).contains("metricsAllowedAddresses"))
     session.Warn("no other machine may read the metrics; run this command again with --prometheus ADDRESS");
-  if (session.args().Has("bucket") && !directory.Read(setup::kBucketCredentialsFile).ok())
+  if (session.args().Has("bucket") && !(*bucket)->has_credentials)
     session.Warn("found no AWS access key, so the hosts will use their own roles for the bucket");
   if (session.dry_run() || changed.empty()) return {};
   Output& out = session.out();

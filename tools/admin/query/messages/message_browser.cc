@@ -70,8 +70,7 @@ class QueueScanner final {
       const auto messages = DecodePulled(*pulled, span_.queue.broker_name, kListedBodyBytesMax);
       if (!messages.ok()) return messages.status();
       for (const ShownMessage& message : *messages) {
-        const auto lite = IsLiteQueue(query_.topic) ? proto::LitePositionOf(message.view) : std::nullopt;
-        const int64_t offset = lite ? lite->offset : message.view.queue_offset.value;
+        const int64_t offset = message.OffsetIn(query_.topic);
         if (offset < from || offset >= to) continue;
         const bool matches = query_.filter == nullptr ||
                              query_.filter->MatchesProperties(PropertiesFromMap(message.properties));

@@ -7,6 +7,7 @@
 #include "common/message/limits.h"
 #include "common/message/message_id.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/headers/headers.h"
 
 namespace orbitmq::tools {
@@ -43,6 +44,11 @@ std::string ShownMessage::OffsetId() const {
   return EncodeOffsetMessageId({view.store_host, view.log_offset});
 }
 std::string ShownMessage::UniqueKey() const { return Property(property::kUniqueKey, ""); }
+int64_t ShownMessage::OffsetIn(std::string_view queue_topic) const {
+  const auto lite = IsLiteQueue(queue_topic) ? proto::LitePositionOf(view) : std::nullopt;
+  return lite ? lite->offset : view.queue_offset.value;
+}
+
 std::string ShownMessage::Id() const {
   const std::string key = UniqueKey();
   return key.empty() ? OffsetId() : key;

@@ -35,6 +35,8 @@ struct ShownMessage {
   // The message id as the Java client defines it: the unique key, or the offset id if there is none.
   std::string Id() const;
   std::string Property(std::string_view name, std::string_view fallback) const;
+  // The message's offset in `queue_topic`, from which it was read: a lite queue, or the message's own topic.
+  int64_t OffsetIn(std::string_view queue_topic) const;
 };
 
 // Decodes consecutive records. Returns kCorrupt if any of them is invalid.
