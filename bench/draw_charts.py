@@ -33,7 +33,7 @@ CHARTS = {
                     "Memory under load"],
     "throughput.svg": ["Send, async flush (", "Send, sync flush (", "Transactions (", "Pull (",
                        "Pop, one ack per message (", "Pop, one ack per batch ("],
-    "kafka.svg": ["Sending 100 B, batched (", "Sending 1 KiB, batched (", "Sending 1 KiB, unbatched (",
+    "kafka.svg": ["Sending 100 B, default options (", "Sending 100 B, batched (", "Sending 1 KiB, batched (",
                   "Reading 100 B, batched (", "Reading 1 KiB, batched ("],
 }
 SOAK_PANELS = {"memory_mib": "Memory without mapped files (MiB)", "descriptors": "File descriptors",

@@ -149,6 +149,7 @@ orbitmq_module(NAME broker
     requests/reply_handler.cc
     requests/retry_router.cc
     requests/send_handler.cc
+    requests/send_positions.cc
     routing/route_publisher.cc
     routing/remote_consumers.cc
     routing/topic_routes.cc

@@ -34,14 +34,11 @@ orbitmq_module(NAME client
     pop/pop_receiver.cc
     pop/simple_consumer.cc
     pop/simple_consumer_core.cc
+    producer/accumulator.cc
     producer/async_budget.cc
     producer/async_sends.cc
-    producer/batch_collector.cc
     producer/broker_health.cc
-    producer/compact_sends.cc
-    producer/message_batch.cc
     producer/ordered_keys.cc
-    producer/ordered_sends.cc
     producer/pending_requests.cc
     producer/pending_sends.cc
     producer/producer.cc
@@ -50,7 +47,11 @@ orbitmq_module(NAME client
     producer/queue_query.cc
     producer/queue_selector.cc
     producer/send_operation.cc
+    producer/send_record.cc
+    producer/send_results.cc
+    producer/send_window.cc
     producer/sender.cc
+    producer/topic_sends.cc
     producer/trace_writer.cc
     producer/transaction_core.cc
     producer/transaction_producer.cc

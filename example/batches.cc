@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Sends many small messages efficiently by letting the producer batch them automatically.
+// Measures what automatic batching gains for many small messages.
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -9,14 +9,13 @@
 #include "orbitmq/producer.h"
 
 // Sends `count` readings and returns the rate in messages per second, or -1 if any send failed.
-double Rate(const char* namesrv_addr, int count, orbitmq::Millis linger) {
+double Rate(const char* namesrv_addr, int count, bool batching) {
   std::atomic<int> stored = 0;  // Declared before the producer, so that it outlives the callbacks.
   orbitmq::ProducerOptions options;
   options.client.namesrv_addr = namesrv_addr;
   options.group = "sensors";
   options.when_full = orbitmq::WhenFull::kWait;
-  options.batch_linger = linger;  // The default, 0, disables batching.
-  options.batch_bytes_max = size_t{32} << 10;
+  options.batching = batching;  // On by default.
   auto producer = orbitmq::Producer::Start(options);
   if (!producer.ok()) {
     std::fprintf(stderr, "%s\n", producer.status().ToString().c_str());
@@ -41,8 +40,8 @@ double Rate(const char* namesrv_addr, int count, orbitmq::Millis linger) {
 
 int main(int argc, char** argv) {
   const char* const namesrv_addr = argc > 1 ? argv[1] : "127.0.0.1:9876";
-  const double unbatched = Rate(namesrv_addr, 20'000, orbitmq::Millis(0));
-  const double batched = Rate(namesrv_addr, 20'000, orbitmq::Millis(2));
+  const double unbatched = Rate(namesrv_addr, 20'000, false);
+  const double batched = Rate(namesrv_addr, 20'000, true);
   if (unbatched < 0 || batched < 0) return 1;
   std::printf("messages per second: %.0f unbatched, %.0f batched\n", unbatched, batched);
   return 0;

@@ -20,8 +20,6 @@ int main(int argc, char** argv) {
   // SendAsync blocks as needed to match the rate of the link and to stay within this memory.
   options.client.memory_bytes_max = size_t{16} << 20;
   options.when_full = orbitmq::WhenFull::kWait;
-  // Sends survive a broker outage that is shorter than this.
-  options.send_timeout = orbitmq::Millis(30'000);
   auto producer = orbitmq::Producer::Start(options);
   if (!producer.ok()) {
     std::fprintf(stderr, "%s\n", producer.status().ToString().c_str());

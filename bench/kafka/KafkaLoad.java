@@ -45,6 +45,7 @@ public final class KafkaLoad {
     private Semaphore window;
     private String topic;
     private byte[] body;
+    private byte[][] keys;
 
     private KafkaLoad(String address) {
         this.address = address;
@@ -69,9 +70,16 @@ public final class KafkaLoad {
         body = new byte[words.nextInt()];
         new Random(1).nextBytes(body);
         Map<String, Object> options =
-            Map.of("bootstrap.servers", address, "linger.ms", words.nextInt(), "batch.size", words.nextInt());
+            new HashMap<>(Map.of("bootstrap.servers", address, "linger.ms", words.nextInt()));
+        int batchBytes = words.nextInt();
+        if (batchBytes >= 0) {
+            options.put("batch.size", batchBytes);
+        }
         int inFlight = words.nextInt();
         window = inFlight > 0 ? new Semaphore(inFlight) : null;
+        // Kafka's producer is ordered and keeps metrics by default.
+        keys = new byte[words.nextInt()][];
+        Arrays.setAll(keys, i -> Integer.toString(i).getBytes());
         producer = new KafkaProducer<>(options, new ByteArraySerializer(), new ByteArraySerializer());
         firstOffsets.clear();
         var results = producer.partitionsFor(topic).stream()
@@ -94,7 +102,8 @@ public final class KafkaLoad {
                 if (window != null) {
                     window.acquire();
                 }
-                producer.send(new ProducerRecord<>(topic, body), done);
+                byte[] key = keys.length == 0 ? null : keys[(int) (count % keys.length)];
+                producer.send(new ProducerRecord<>(topic, key, body), done);
             }
         }
         producer.flush();

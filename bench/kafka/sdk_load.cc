@@ -3,9 +3,10 @@
 //
 // It reads one command per line, and prints "done" followed by the results. Any error ends the process.
 //
-//   producer TOPIC BODY_BYTES LINGER_MS BATCH_BYTES IN_FLIGHT
-//                    Starts a producer and sends one message to each queue. LINGER_MS and BATCH_BYTES are 0
-//                    to disable batching. IN_FLIGHT is 0 for the client's default limit.
+//   producer TOPIC BODY_BYTES LINGER_MS BATCH_BYTES IN_FLIGHT KEYS
+//                    Starts a producer and sends one message to each queue. BATCH_BYTES is 0 to disable
+//                    batching, and -1 for the client's default, as is an IN_FLIGHT of 0. With KEYS above 0,
+//                    `send` cycles through that many keys, and the producer is ordered and keeps metrics.
 //   send MS          Sends asynchronously for this long, and awaits the results. Prints the count.
 //   latency MS       Sends one message at a time. Prints the count, and the p50 and p99 in nanoseconds.
 //   consumer GROUP   Starts a consumer for the last producer's topic. It fetches nothing yet.
@@ -124,12 +125,19 @@ class Load final {
     options.send_timeout = kSendTimeout;
     options.when_full = WhenFull::kWait;
     options.batch_linger = Millis(NextArgument<int64_t>());
-    if (const auto bytes = NextArgument<size_t>(); bytes > 0) options.batch_bytes_max = bytes;
+    const auto batch_bytes = NextArgument<int64_t>();
+    options.batching = batch_bytes != 0;
+    if (batch_bytes > 0) options.batch_bytes_max = static_cast<size_t>(batch_bytes);
     if (const auto count = NextArgument<size_t>(); count > 0) options.async_count_max = count;
+    keys_.resize(NextArgument<size_t>());
+    for (size_t i = 0; i < keys_.size(); ++i) keys_[i] = std::to_string(i);
+    options.ordered = !keys_.empty();
+    if (options.ordered) options.client.metrics = [](const ClientMetrics&) {};
     producer_.emplace(Take(Producer::Start(options)));
     for (const MessageQueue& queue : Take(producer_->PublishQueues(message_.topic))) {
       SendOptions target;
-      target.queue = queue;
+      if (!options.ordered)
+        target.queue = queue;  // An ordered producer rejects a queue, and rotates instead.
       producer_->SendAsync(message_, std::move(target), &RequireSent);
     }
     Require(producer_->Flush(kSendTimeout));
@@ -138,7 +146,11 @@ class Load final {
   std::string Send(Millis duration) {
     size_t count = 0;
     for (const auto end = SteadyClock::now() + duration; SteadyClock::now() < end;) {
-      for (int i = 0; i < 100; ++i, ++count) producer_->SendAsync(message_, {}, &RequireSent);
+      for (int i = 0; i < 100; ++i, ++count) {
+        SendOptions target;
+        if (!keys_.empty()) target.sharding_key = keys_[count % keys_.size()];
+        producer_->SendAsync(message_, std::move(target), &RequireSent);
+      }
     }
     Require(producer_->Flush(kSendTimeout));
     return std::to_string(count);
@@ -220,6 +232,7 @@ class Load final {
 
   const ClientOptions client_;
   Message message_;
+  std::vector<std::string> keys_;
   std::vector<MessageQueue> queues_;
   std::optional<Producer> producer_;
   std::optional<PullConsumer> consumer_;

@@ -72,7 +72,7 @@ class Comparison:
 
     def _run(self, title, system, seconds):
         with self._target(title, system) as target:
-            call(target.client, 'producer', target.topic, BODY_BYTES, LINGER_MS[system], BATCH_BYTES, 0)
+            call(target.client, 'producer', target.topic, BODY_BYTES, LINGER_MS[system], BATCH_BYTES, 0, 0)
             call(target.client, 'consumer', f'reader-{target.topic}')
             os.sync()  # Otherwise this system would wait for the writes of the previous one.
             micros = call(target.client, 'steady', RATE, SKIPPED_SECONDS * 1000, round(seconds * 1000),

@@ -302,7 +302,7 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
   const Status can_have_lite_topics =
       CheckCanHaveLiteTopics(config.topic_name, *deps_.options.Get(), deps_.format_level.active());
   const bool tiered = !deps_.options.Get()->tiered_store_url.empty();
-  config.topic_sys_flag &= ~proto::kRouteFlagDeduplicates;  // Admin tools copy the flags from the route.
+  config.topic_sys_flag &= ~proto::kRouteFlagsOfDedup;  // Admin tools copy the flags from the route.
   {
     MutexLock lock(mutex_);
     const auto found = topics_.find(config.topic_name);

@@ -8,6 +8,7 @@
 
 #include "broker/message/admission.h"
 #include "broker/metadata/retry_limit.h"
+#include "broker/requests/send_positions.h"
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
@@ -55,28 +56,18 @@ size_t RecordBytesMax(std::span<const BatchEntry> entries, const PutMessage& bat
   return bytes;
 }
 
-// The comma-separated offset ids of a send's records, in which a duplicate has the id of its original.
-std::string OffsetIdsOf(const HostAddress& store_host, const store::LogOffsets& stored,
-                        const Deduplicator::Originals& originals) {
-  const size_t count = std::max(stored.size(), originals.size());
-  std::string id = EncodeOffsetMessageId({store_host, stored.empty() ? LogOffset{} : stored[0]});
-  if (count == 1 && originals.empty()) return id;
-  std::string ids;
-  ids.reserve(count * (id.size() + 1));
-  for (size_t i = 0, next = 0; i < count; ++i) {
-    if (i > 0) ids += ',';
-    if (!originals.empty() && originals[i]) {
-      ids += EncodeOffsetMessageId({originals[i]->store_host, originals[i]->log_offset});
-      continue;
-    }
-    // An id ends with its log offset in hexadecimal, so only the last digits differ from the first id.
-    ids += id;
-    auto digit = ids.rbegin();
-    for (int64_t offset = stored[next++].value, first = stored[0].value; offset != first;
-         offset >>= 4, first >>= 4)
-      *digit++ = "0123456789ABCDEF"[offset & 15];
+// Appends `suffix` to the properties of each entry. They then point into `storage`.
+void AppendToProperties(std::span<BatchEntry> entries, std::string_view suffix, std::string& storage) {
+  size_t bytes = 0;
+  for (const BatchEntry& entry : entries) bytes += entry.properties.size() + 1 + suffix.size();
+  storage.reserve(bytes);
+  for (BatchEntry& entry : entries) {
+    const size_t begin = storage.size();
+    storage += entry.properties;
+    if (!entry.properties.empty() && entry.properties.back() != kPropertyEnd) storage += kPropertyEnd;
+    storage += suffix;
+    entry.properties = std::string_view(storage).substr(begin);
   }
-  return ids;
 }
 
 // Apache's send statuses. Clients treat them as successes with a warning, and read the whole reply.
@@ -116,6 +107,7 @@ struct SendHandler::PendingResponse {
   BrokerStats::Stored stored;
   std::shared_ptr<const BrokerOptions> options;
   bool has_client_key = false;  // Whether the producer supplied unique_key.
+  bool as_singles = false;      // See SendMessageRequestHeader::orbitmq_as_singles.
   size_t inner_count = 0;       // Number of messages in an inner batch.
   Deduplicator::Originals originals{};
 };
@@ -318,7 +310,8 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
                           .began = deps_.env.clock().Monotonic(),
                           .stored = {.type = message.system.type},
                           .options = std::move(options),
-                          .has_client_key = !message.system.unique_key.empty()};
+                          .has_client_key = !message.system.unique_key.empty(),
+                          .as_singles = header.orbitmq_as_singles.value_or(false)};
   message.system.unique_key = pending.unique_key;  // Hooks need the key even if it was generated.
   // After a failed send-back, clients send the message to the retry topic with its original properties.
   // Ignore WAIT=false in that case: a broker may have set it, and the consumer commits past the original
@@ -483,6 +476,10 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Pendin
     // A light message queue can reference only an entire record, not a message inside an inner batch.
     if (FindProperty(entry.properties, property::kInnerMultiDispatch)) inner = false;
   }
+  std::string extended_properties;
+  if (pending.as_singles && !inner && !has_broker_only)
+    AppendToProperties(*entries, StoredProperties({}, message.system, {}, *pending.options),
+                       extended_properties);
   if (const Status fits = AdmitEntries(*entries, draft.crc); !fits.ok())
     return Rejection(ResponseCode::kMessageIllegal, std::string(fits.text()));
   const int32_t body_bytes_max = pending.options->max_message_size;
@@ -565,6 +562,7 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
   header.msg_id = OffsetIdsOf(deps_.identity.store_host, receipt.log_offsets, originals);
   header.queue_id = pending.queue_id;
   header.queue_offset = receipt.queue_offset.value;
+  header.orbitmq_positions = QueuePositionsOf(pending.queue_id, receipt.queue_offset, originals);
   if (!originals.empty() && originals.front()) {
     header.queue_id = originals.front()->queue_id;
     header.queue_offset = originals.front()->queue_offset.value;

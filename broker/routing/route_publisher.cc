@@ -158,7 +158,7 @@ RoutePublisher::Registration RoutePublisher::MakeRegistration(const Target& targ
   }
   for (auto& [name, topic] : all.topic_config_table) {
     if (DedupWindowInEffect(topic, *options) > Duration::zero())
-      topic.topic_sys_flag |= proto::kRouteFlagDeduplicates;
+      topic.topic_sys_flag |= proto::RouteFlagsOf(proto::DedupWindowOf(topic));
   }
   proto::RegisterBrokerRequestHeader header;
   header.broker_name = deps_.identity.name;

@@ -75,7 +75,8 @@ void AddOptionKeys(OptionKeys& keys, const std::string& prefix, ProducerOptions&
                 ORBITMQ_KEY(compression_level), ORBITMQ_KEY(default_topic_queue_count),
                 ORBITMQ_KEY(latency_fault_avoidance), ORBITMQ_KEY(async_count_max),
                 ORBITMQ_KEY(shutdown_drain), ORBITMQ_KEY(when_full), ORBITMQ_KEY(batch_linger),
-                ORBITMQ_KEY(batch_bytes_max), ORBITMQ_KEY(ordered));
+                ORBITMQ_KEY(batch_bytes_max), ORBITMQ_KEY(ordered), ORBITMQ_KEY(batching),
+                ORBITMQ_KEY(async_timeout));
 }
 
 void AddOptionKeys(OptionKeys& keys, const std::string& prefix, PushConsumerOptions& options) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/filter/subscription.h"
 #include "common/message/compression.h"
@@ -118,19 +119,17 @@ size_t ContentHashOf(const Message& message) {
 }
 
 // Returns the id of a message of the send `out`, and records there what the id implies for its queue.
-Result<std::string> AssignId(const Message& message, UniqueIdGenerator& ids, OutgoingMessage& out) {
-  const std::string& key = message.idempotency_key;
-  out.has_idempotency_key |= !key.empty();
-  const EarlierSend* earlier = EarlierSendOf(message);
-  if (earlier == nullptr || earlier->message_id.empty()) {
-    if (key.empty()) return ids.Next();
-    // Brokers would also compare the contents.
-    return HasGeneratedFormat(key) ? "key-" + key : key;
+Result<std::string> AssignIdFor(const Message& message, UniqueIdGenerator& ids, OutgoingMessage& out) {
+  out.has_idempotency_key |= !message.idempotency_key.empty();
+  if (const EarlierSend* earlier = EarlierSendOf(message); earlier != nullptr && earlier->queue) {
+    if (out.earlier_queue && *earlier->queue != *out.earlier_queue)
+      return Invalid("resend_token",
+                     "names different queues within the batch; send these messages separately");
+    out.earlier_queue = earlier->queue;
   }
-  if (earlier->queue && out.earlier_queue && *earlier->queue != *out.earlier_queue)
-    return Invalid("resend_token", "names different queues within the batch; send these messages separately");
-  if (earlier->queue) out.earlier_queue = earlier->queue;
-  return earlier->message_id;
+  std::string id;
+  AssignId(message, ids, id);
+  return id;
 }
 
 // For messages whose id also names a transaction or an exchange, and must therefore never repeat.
@@ -186,6 +185,22 @@ bool HasLargeProperties(const Message& message) {
   return bytes > kPropertiesBytesMax;
 }
 
+std::string IdOfIdempotencyKey(const std::string& key) {
+  // Brokers would also compare the contents.
+  return HasGeneratedFormat(key) ? "key-" + key : key;
+}
+
+void AssignId(const Message& message, UniqueIdGenerator& ids, std::string& id) {
+  if (const EarlierSend* earlier = EarlierSendOf(message);
+      earlier != nullptr && !earlier->message_id.empty()) {
+    id = earlier->message_id;
+  } else if (!message.idempotency_key.empty()) {
+    id = IdOfIdempotencyKey(message.idempotency_key);
+  } else {
+    ids.Next(id);
+  }
+}
+
 void BuildProperties(const Message& message, std::string_view unique_id, std::string& out) {
   out.clear();
   out.reserve(kUsualPropertiesBytes);
@@ -202,7 +217,7 @@ void BuildProperties(const Message& message, std::string_view unique_id, std::st
   if (message.priority) AppendProperty(out, kPriorityProperty, StrCat(*message.priority));
   if (!message.lite_topic.empty()) AppendProperty(out, kLiteTopicProperty, message.lite_topic);
   AppendProperty(out, property::kUniqueKey, unique_id);
-  AppendProperty(out, property::kWaitStoreMsgOk, message.wait_store_ok ? "true" : "false");
+  AppendProperty(out, property::kWaitStoreMsgOk, WaitValueOf(message.wait_store_ok));
 }
 
 Message RestoreMessage(std::string topic, const BatchEntry& entry) {
@@ -271,7 +286,7 @@ Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>
   const Status valid = CheckMessage(message, rules);
   if (!valid.ok()) return valid;
   OutgoingMessage out;
-  out.message_id = *AssignId(message, ids, out);  // Fails only in a batch.
+  out.message_id = *AssignIdFor(message, ids, out);  // Fails only in a batch.
   BuildProperties(message, out.message_id, out.properties);
   const Status size = CheckPropertiesSize(out.properties);
   if (!size.ok()) return size;
@@ -318,8 +333,10 @@ std::string_view TakeId(std::string_view ids, size_t& position) {
   return rest.substr(0, comma);
 }
 
-void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks,
-                     SendOutcome& outcome) {
+void PrepareResend(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks, SendOutcome& outcome) {
+  if (MayBeStored(outcome.messages))
+    static_cast<Result<SendResult>&>(outcome) = outcome.status().WithPersisted(Persisted::kMaybe);
+  if (BugInjected(Bug::kResendWithNewId)) return;
   const auto ids = failure ? Split(failure->message_id, ',') : std::vector<std::string_view>();
   for (size_t i = 0; i < outcome.messages.size(); ++i) {
     Message& message = outcome.messages[i];
@@ -394,7 +411,7 @@ Result<OutgoingMessage> EncodeMessages(const std::vector<Message>& messages, con
     if (valid.ok() && !message.idempotency_key.empty() &&
         !idempotency_keys.insert(message.idempotency_key).second)
       valid = Invalid("idempotency_key", "is repeated within the batch");
-    const Result<std::string> id = AssignId(message, ids, out);
+    const Result<std::string> id = AssignIdFor(message, ids, out);
     if (!id.ok()) return id.status();
     BuildProperties(message, *id, properties);
     if (valid.ok()) valid = CheckPropertiesSize(properties);
@@ -409,8 +426,7 @@ Result<OutgoingMessage> EncodeMessages(const std::vector<Message>& messages, con
     }
   }
   AppendProperty(out.properties, property::kUniqueKey, ids.Next());
-  AppendProperty(out.properties, property::kWaitStoreMsgOk,
-                 messages.front().wait_store_ok ? "true" : "false");
+  AppendProperty(out.properties, property::kWaitStoreMsgOk, WaitValueOf(messages.front().wait_store_ok));
   out.body = Bytes(std::move(body));
   return out;
 }

@@ -38,8 +38,9 @@ const EarlierSend* EarlierSendOf(const Message& message);
 // Whether an earlier send may have stored any of the messages.
 bool MayBeStored(std::span<const Message> messages);
 enum class SendHooks : uint8_t { kNone, kHaveRun };
-// Sets the tokens of `outcome.messages`. `failure` is null if the send was rejected before it was routed.
-void SetResendTokens(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks, SendOutcome& outcome);
+// Sets the tokens of `outcome.messages`, and adds what their earlier sends may have stored to the error.
+// `failure` is null if the send was rejected before it was routed.
+void PrepareResend(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks, SendOutcome& outcome);
 
 // Returns the id at `position` in the comma-separated ids of a batch, and advances `position`. The last id
 // repeats, because a batch that is stored as one record has only one.
@@ -62,8 +63,9 @@ struct OutgoingMessage {
   // The send succeeds only with SendStatus::kOk, and its retries under a dedup.window are not limited.
   bool ordered = false;
   bool has_idempotency_key = false;
-  bool has_lite_topic = false;                        // The send's sharding key is its name.
-  bool waits_for_quota = false;                       // A rejection by a quota restarts the timeout.
+  bool as_singles = false;       // See proto::SendMessageRequestHeader::orbitmq_as_singles.
+  bool has_lite_topic = false;   // The send's sharding key is its name.
+  bool waits_for_quota = false;  // A rejection by a quota restarts the timeout.
   std::shared_ptr<const MessageQueue> earlier_queue;  // FailedSend::queue, if this is a resend.
   // If not null, it is set before the send completes with an error, and must live until the completion.
   std::shared_ptr<const FailedSend>* failure = nullptr;
@@ -94,7 +96,15 @@ bool IsCompressible(size_t body_bytes, const Rules& rules) {
 // Whether a broker might reject the message for the size of its properties, at least with a trace context.
 bool HasLargeProperties(const Message& message);
 
-// Replaces `out` with the properties of a valid message. They may exceed kPropertiesBytesMax.
+// The message id that Message::idempotency_key becomes.
+std::string IdOfIdempotencyKey(const std::string& key);
+// Replaces `id` with that of the message's earlier send, that of its idempotency key, or a new one.
+void AssignId(const Message& message, UniqueIdGenerator& ids, std::string& id);
+
+// The value of the property WAIT.
+constexpr std::string_view WaitValueOf(bool wait_store_ok) { return wait_store_ok ? "true" : "false"; }
+// Replaces `out` with the properties of a valid message, which end with the id and WAIT. They may exceed
+// kPropertiesBytesMax.
 void BuildProperties(const Message& message, std::string_view unique_id, std::string& out);
 // The inverse, for a message without a delay, a priority or an idempotency key.
 Message RestoreMessage(std::string topic, const BatchEntry& entry);

@@ -2,127 +2,117 @@
 #include "client/producer/async_budget.h"
 
 #include <algorithm>
-#include <utility>
+#include <vector>
+
+#include "client/message/outgoing_message.h"
+#include "client/producer/queue_selector.h"
 
 namespace orbitmq::client {
 namespace {
 
-// A link of 1 Mbit/s carries the initial window in about a second.
-constexpr size_t kInitialWindowBytes = size_t{128} << 10;
-constexpr size_t kWindowBytesMin = size_t{16} << 10;
-// Sends may queue for this fraction of their timeout. The window reacts one round trip late, so the delay can
-// reach twice that; the rest is a margin for retries and for a link that suddenly slows down.
-constexpr int kTimeoutToQueueDelay = 8;
-// Heartbeats and other requests share the connection and have their own, shorter timeouts.
-constexpr Duration kQueueDelayTargetMax = std::chrono::milliseconds(500);
+// A destination grows while it has less than this multiple of the free memory. One can therefore take 7/8 of
+// the budget, and any number of them leave some.
+constexpr size_t kShareToFreeBytes = 7;
+
+std::string_view BrokerOf(const Message& message, const SendOptions& options, const RoutePtr& route) {
+  if (options.queue) return options.queue->broker_name;
+  if (!route || route->brokers.size() < 2) return {};
+  const auto& ring = route->hash_ring;
+  if (!message.lite_topic.empty()) return QueueOfLiteTopic(message.lite_topic, ring).broker_name;
+  if (!options.sharding_key.empty())
+    return ring[QueueIndexOfKey(options.sharding_key, ring.size())].broker_name;
+  if (message.idempotency_key.empty()) return {};
+  return QueueOfIdempotencyKey(IdOfIdempotencyKey(message.idempotency_key), ring).broker_name;
+}
 
 }  // namespace
 
-AsyncBudget::AsyncBudget(size_t count_max, size_t bytes_max, Duration linger)
-    : count_max_(count_max), bytes_max_(bytes_max), linger_(linger), window_bytes_(kInitialWindowBytes) {}
-
-void AsyncBudget::Permit::Merge(Permit later) {
-  ORBITMQ_DCHECK(later.budget_ == budget_ && later.pacing_ == pacing_, "only permits of one kind merge");
-  count_ += later.count_;
-  bytes_ += later.bytes_;
-  later.budget_.reset();
+AsyncBudget::Share& AsyncBudget::ShareOf(const Message& message, const SendOptions& options) {
+  if (topics_.size() > prune_at_) {
+    std::erase_if(topics_, [](const auto& topic) {
+      return std::ranges::all_of(topic.second.shares, [](const auto& share) {
+        return share.second.bytes + share.second.waiters == 0;
+      });
+    });
+    prune_at_ = 2 * topics_.size() + kIdleTopicsKept;
+  }
+  Topic& topic = topics_[message.topic];
+  const std::string_view broker = BrokerOf(message, options, topic.route);
+  const auto found = topic.shares.find(broker);
+  return found != topic.shares.end() ? found->second : topic.shares[std::string(broker)];
 }
 
-AsyncBudget::Permit AsyncBudget::Permit::Split(size_t bytes) {
-  if (count_ == 1) return std::move(*this);
-  --count_;
-  bytes_ -= bytes;
-  return {budget_, bytes, pacing_, std::exchange(bytes_ahead_, bytes_ahead_ + bytes)};
+void AsyncBudget::SetRoute(const std::string& topic, const RoutePtr& route) {
+  const MutexLock lock(mutex_);
+  if (const auto found = topics_.find(topic); found != topics_.end()) found->second.route = route;
 }
 
-bool AsyncBudget::Fits(size_t bytes, Pacing pacing) const {
-  if (pacing == Pacing::kPaced && paced_bytes_ > 0 && paced_bytes_ + bytes > window_bytes_) return false;
-  return count_ == 0 || (count_ < count_max_ && bytes <= bytes_max_ && bytes_ <= bytes_max_ - bytes);
+bool AsyncBudget::Fits(const Charge& charge, Wake wake) const {
+  if (count_ == 0) return true;
+  const bool margin = wake == Wake::kIfAnEighthIsFree;
+  const size_t free = bytes_max_ - std::min(bytes_, bytes_max_);
+  const size_t held = charge.share->bytes;
+  return count_ + (margin ? count_ / 8 : 0) < count_max_ && charge.bytes <= free &&
+         (held + (margin ? held / 8 : 0)) / kShareToFreeBytes <= free - charge.bytes;
 }
 
-bool AsyncBudget::QuarterOfLimitsFree() const {
-  return count_ <= count_max_ - std::max<size_t>(count_max_ / 4, 1) && bytes_ <= bytes_max_ - bytes_max_ / 4;
-}
-
-bool AsyncBudget::TryAdmit(Waiter& send) {
-  // An unpaced send may overtake sends that are waiting only for the window.
-  const bool behind_waiters = !waiters_.empty() && (send.pacing == Pacing::kPaced || !QuarterOfLimitsFree());
-  if (!behind_waiters && Fits(send.bytes, send.pacing)) Admit(send);
-  return send.admitted;
-}
-
-void AsyncBudget::Admit(Waiter& send) {
-  send.admitted = true;
-  send.bytes_ahead = paced_bytes_;
+void AsyncBudget::Admit(const Charge& charge) {
   ++count_;
-  bytes_ += send.bytes;
-  if (send.pacing == Pacing::kPaced) paced_bytes_ += send.bytes;
+  bytes_ += charge.bytes;
+  charge.share->bytes += charge.bytes;
 }
 
-std::optional<AsyncBudget::Permit> AsyncBudget::TryAcquire(size_t bytes, Pacing pacing) {
+std::optional<AsyncBudget::Charge> AsyncBudget::Acquire(const Message& message, const SendOptions& options,
+                                                        size_t bytes, Duration stall_timeout) {
+  ORBITMQ_DCHECK(bytes > 0, "a share without bytes may be removed");
   const MutexLock lock(mutex_);
-  Waiter send{bytes, pacing};
-  if (!TryAdmit(send)) return std::nullopt;
-  return Permit(shared_from_this(), bytes, pacing, send.bytes_ahead);
-}
-
-std::optional<AsyncBudget::Permit> AsyncBudget::Acquire(size_t bytes, Pacing pacing, Duration stall_timeout) {
-  const MutexLock lock(mutex_);
-  Waiter waiter{bytes, pacing};
-  if (!TryAdmit(waiter)) waiters_.push_back(&waiter);
+  Waiter waiter{{&ShareOf(message, options), 1, bytes}};
+  Share& share = *waiter.charge.share;
+  if (share.waiters == 0 && Fits(waiter.charge)) {
+    Admit(waiter.charge);
+    return waiter.charge;
+  }
+  if (stall_timeout == Duration::zero()) return std::nullopt;
+  waiters_.push_back(&waiter);
+  ++share.waiters;
   while (!waiter.admitted) {
     const uint64_t progress_before = progress_count_;
     admitted_.WaitFor(mutex_, stall_timeout, [&waiter] { return waiter.admitted; });
+    AdmitWaiters(Wake::kIfItFits);
     if (waiter.admitted || progress_count_ != progress_before) continue;
-    // The sends in flight are stuck, so stop waiting for a quarter of the capacity.
-    AdmitWaiters();
-    if (waiter.admitted) break;
-    std::erase(waiters_, &waiter);
-    AdmitWaiters();
+    waiters_.remove(&waiter);
+    --share.waiters;
+    AdmitWaiters(Wake::kIfItFits);
     return std::nullopt;
   }
-  return Permit(shared_from_this(), bytes, pacing, waiter.bytes_ahead);
+  return waiter.charge;
 }
 
-void AsyncBudget::AdmitWaiters() {
-  const size_t waiting = waiters_.size();
-  for (; !waiters_.empty() && Fits(waiters_.front()->bytes, waiters_.front()->pacing); waiters_.pop_front()) {
-    Admit(*waiters_.front());
-  }
-  if (waiters_.size() < waiting) admitted_.NotifyAll();
+void AsyncBudget::AdmitWaiters(Wake wake) {
+  std::vector<const Share*> full;
+  const size_t admitted = waiters_.remove_if([&](Waiter* waiter) ORBITMQ_REQUIRES(mutex_) {
+    Share* const share = waiter->charge.share;
+    if (std::ranges::find(full, share) != full.end()) return false;
+    if (!Fits(waiter->charge, wake)) {
+      full.push_back(share);
+      return false;
+    }
+    Admit(waiter->charge);
+    --share->waiters;
+    waiter->admitted = true;
+    return true;
+  });
+  if (admitted > 0) admitted_.NotifyAll();
 }
 
-void AsyncBudget::AdjustWindow(const Permit& permit) {
-  const auto& [succeeded, latency, timeout, is_round_trip] = permit.sample_;
-  // A send that did not queue may also raise the estimate, as after a move to a distant broker. Once the
-  // window cannot shrink any further, a send within it counts as one.
-  const bool unqueued = permit.bytes_ahead_ < (window_bytes_ == kWindowBytesMin ? kWindowBytesMin : 1);
-  if (succeeded && is_round_trip && (!round_trip_ || latency < *round_trip_ || unqueued))
-    round_trip_ = latency;
-  const Duration unavoidable = std::max(linger_, round_trip_.value_or(Duration::zero()));
-  const Duration queue_delay_max =
-      std::clamp((timeout - unavoidable) / kTimeoutToQueueDelay, Duration::zero(), kQueueDelayTargetMax);
-  if (latency > unavoidable + queue_delay_max) {
-    window_bytes_ = std::max(window_bytes_ - std::min(window_bytes_, permit.bytes_ / 2), kWindowBytesMin);
-  } else if (succeeded && (!waiters_.empty() || paced_bytes_ >= window_bytes_ / 2)) {
-    // Only a window that is in use has shown that the link can carry it.
-    window_bytes_ = std::min(window_bytes_ + permit.bytes_, std::max(bytes_max_, kWindowBytesMin));
-  }
-}
-
-void AsyncBudget::Release(const Permit& permit) {
+void AsyncBudget::Release(const Charge& charge) {
   const MutexLock lock(mutex_);
-  ORBITMQ_DCHECK(count_ >= permit.count_ && bytes_ >= permit.bytes_, "a permit is released once");
-  if (permit.paced()) {
-    AdjustWindow(permit);
-    paced_bytes_ -= permit.bytes_;
-  }
-  count_ -= permit.count_;
-  bytes_ -= permit.bytes_;
+  ORBITMQ_DCHECK(count_ >= charge.count && charge.share->bytes >= charge.bytes, "a charge is released once");
+  count_ -= charge.count;
+  bytes_ -= charge.bytes;
+  charge.share->bytes -= charge.bytes;
   ++progress_count_;
-  if (!waiters_.empty() && QuarterOfLimitsFree() && paced_bytes_ <= window_bytes_ - window_bytes_ / 4) {
-    AdmitWaiters();
-  }
+  AdmitWaiters(Wake::kIfAnEighthIsFree);
 }
 
 void AsyncBudget::RecordThrottling() {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "client/message/received_rep.h"
+#include "client/producer/send_record.h"
 #include "client/runtime/memory_limits.h"
-#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
@@ -18,6 +18,11 @@ constexpr size_t kBudgetToRejectedBytes = 16;
 // for the caller.
 constexpr Duration kRejectionStallTimeout = std::chrono::milliseconds(100);
 
+// What the SDK allocates for a message in addition to its body and properties. The entry has the id and the
+// framing. Spare capacity and the callback's captures take about as much again.
+constexpr size_t kRecordOverheadBytes = sizeof(SendRecord) + 2 * 96;
+constexpr size_t kSoloOverheadBytes = kMessageOverheadBytes + sizeof(SoloSend) + sizeof(SendRecord);
+
 }  // namespace
 
 void AsyncSend::Deliver() {
@@ -26,124 +31,96 @@ void AsyncSend::Deliver() {
   const SendCallback receiver = std::move(callback);
   if (!receiver) return;
   if (!outcome->ok()) {
-    if (MayBeStored(messages())) *outcome = SendOutcome(outcome->status().WithPersisted(Persisted::kMaybe));
     // Copy the messages, because a connection may still be writing the bodies.
     outcome->messages.assign(messages().begin(), messages().end());
-    if (!BugInjected(Bug::kResendWithNewId)) SetResendTokens(failure, hooks, *outcome);
+    PrepareResend(failure, hooks, *outcome);
   }
   receiver(*std::move(outcome));
 }
 
-Completion<SendResult> CompletionOf(std::shared_ptr<AsyncSend> send,
-                                    std::shared_ptr<CallbackThread> callbacks, const Clock& clock) {
-  // Do not capture the producer: it owns the sender, which owns the completion.
-  return [thread = std::move(callbacks), pending = std::move(send),
-          &clock](Result<SendResult>&& result) mutable {
-    if (pending->permit && pending->permit->paced()) {
-      pending->permit->RecordResult({result.ok(), clock.Monotonic() - pending->began, pending->timeout});
-    }
-    pending->outcome.emplace(std::move(result));
-    thread->Dispatch([completed = std::move(pending)] { completed->Deliver(); });
-  };
-}
-
 AsyncSends::AsyncSends(ClientRuntime& runtime, const ProducerOptions& options,
-                       std::shared_ptr<CallbackThread> callbacks, ClientObserver* observer, Rejecter reject)
+                       std::shared_ptr<CallbackThread> callbacks, ClientObserver* observer)
     : runtime_(runtime),
       options_(options),
       callbacks_(std::move(callbacks)),
       observer_(observer),
-      reject_(std::move(reject)),
-      budget_(std::make_shared<AsyncBudget>(options.async_count_max, MessageBytesMax(options.client),
-                                            options.batch_linger)),
+      budget_(std::make_shared<AsyncBudget>(options.async_count_max, MessageBytesMax(options.client))),
       rejections_(std::make_shared<AsyncBudget>(SIZE_MAX,
                                                 options.client.memory_bytes_max / kBudgetToRejectedBytes)) {}
 
-size_t AsyncSends::MemoryOf(std::span<const Message> messages) const {
-  const bool may_batch = messages.size() > 1 || options_.batch_linger > Millis(0);
-  size_t bytes = 0;
+size_t AsyncSends::MemoryOf(std::span<const Message> messages, bool solo) const {
+  size_t bytes = solo ? kSoloOverheadBytes : kRecordOverheadBytes;
   for (const Message& message : messages) {
-    // The message is kept in addition to its encoded form, which shares the body unless it is batched or
-    // compressed.
-    const bool compressed = IsCompressible(message.body.size(), options_);
     size_t properties = message.tag.size() + 2 * message.idempotency_key.size();
     for (const std::string& key : message.keys) properties += key.size() + sizeof(key);
     for (const auto& entry : message.properties)
       properties += entry.first.size() + entry.second.size() + sizeof(entry);
-    bytes += kMessageOverheadBytes + (may_batch || compressed ? 2 : 1) * message.body.size() + 2 * properties;
+    bytes += message.body.size() + properties;
+    if (!solo) continue;
+    // The message is kept in addition to its encoded form, which shares the body unless it is batched or
+    // compressed.
+    const bool copied = messages.size() > 1 || IsCompressible(message.body.size(), options_);
+    bytes +=
+        (messages.size() > 1 ? kMessageOverheadBytes : 0) + (copied ? message.body.size() : 0) + properties;
   }
   return bytes;
 }
 
-std::optional<AsyncBudget::Permit> AsyncSends::ReserveForRejection(std::span<const Message> messages) {
+void AsyncSends::ReserveForRejection(AsyncSend& send) {
   // The caller may be the thread that runs the callbacks.
-  if (options_.client.callback_executor || runtime_.loop().Current() || callbacks_->Current()) {
-    return rejections_->TryAcquire(MemoryOf(messages));
-  }
-  return rejections_->Acquire(MemoryOf(messages), AsyncBudget::Pacing::kUnpaced, kRejectionStallTimeout);
+  const bool waits =
+      !options_.client.callback_executor && !runtime_.loop().Current() && !callbacks_->Current();
+  const auto charge = rejections_->Acquire({}, {}, MemoryOf(send.messages(), true),
+                                           waits ? kRejectionStallTimeout : Duration());
+  if (charge) send.permit.emplace(rejections_, *charge);
 }
 
 bool AsyncSends::WaitsForCapacity() const {
   return options_.when_full == WhenFull::kWait && !runtime_.loop().Current() && !callbacks_->InCallback();
 }
 
-std::optional<AsyncBudget::Permit> AsyncSends::Acquire(std::span<const Message> messages, Duration timeout,
-                                                       AsyncBudget::Pacing pacing) {
-  if (!WaitsForCapacity()) return budget_->TryAcquire(MemoryOf(messages));
-  return budget_->Acquire(MemoryOf(messages), pacing, timeout);
-}
-
-Status AsyncSends::ExhaustedError() const {
+AsyncSends::Admission AsyncSends::Acquire(const Request& request) {
+  const bool waits = WaitsForCapacity();
+  const size_t bytes = MemoryOf(request.messages, request.solo) + request.options.sharding_key.size();
+  const Duration stall_timeout = waits ? request.timeout : Duration();
+  const auto charge = request.messages.empty()
+                          ? budget_->Acquire({}, request.options, bytes, stall_timeout)
+                          : budget_->Acquire(request.messages.front(), request.options, bytes, stall_timeout);
+  if (charge) return *charge;
   const Status busy(
       StatusCode::kBusy,
-      WaitsForCapacity()
+      waits
           ? "timed out waiting for capacity: none of the sends in flight has completed"
-          : StrCat("more than ", options_.async_count_max, " sends or ", MessageBytesMax(options_.client),
-                   " bytes are in flight; reduce the send rate, or let sends wait "
-                   "(ProducerOptions::when_full)"));
+          : StrCat("the limit of ", options_.async_count_max, " sends or ", MessageBytesMax(options_.client),
+                   " bytes in flight, or this destination's share of the bytes, is reached; reduce the send "
+                   "rate, or let sends wait (ProducerOptions::when_full)"));
   return busy.WithRetriable(true).WithPersisted(Persisted::kNo);
 }
 
-Completion<SendResult> AsyncSends::Admit(const std::shared_ptr<AsyncSend>& send, Duration timeout,
-                                         AsyncBudget::Pacing pacing) {
-  const ClientObserver::OutgoingSend observed{send->messages()};
+AsyncSends::Admission AsyncSends::Admit(const Request& request) {
+  if (const Status thread = callbacks_->Start(); !thread.ok()) return thread.WithPersisted(Persisted::kNo);
+  return Acquire(request);
+}
+
+Completion<SendResult> AsyncSends::CompletionOf(std::shared_ptr<AsyncSend> send, const Admission& admission) {
   if (!options_.client.send_hooks.empty()) send->hooks = SendHooks::kHaveRun;
-  if (const Status thread = callbacks_->Start(); !thread.ok()) {
-    send->outcome.emplace(thread.WithPersisted(Persisted::kNo));
-    if (observer_) Observe(observed, {}, {})(send->outcome->status());
-    reject_(*send, thread, [](const Result<SendResult>&) {});
-    callbacks_->RunInline([&send] { send->Deliver(); });
-    return {};
-  }
-  return AdmitWith(Acquire(observed.messages, timeout, pacing), send, timeout);
+  const bool busy = admission.status().code() == StatusCode::kBusy;
+  if (admission.ok()) send->permit.emplace(budget_, *admission);
+  if (busy) ReserveForRejection(*send);
+  // Do not capture the producer: it owns the sender, which owns the completion.
+  return [thread = callbacks_, pending = std::move(send),
+          started = admission.ok() || busy](Result<SendResult>&& result) mutable {
+    pending->outcome.emplace(std::move(result));
+    Task deliver = [completed = std::move(pending)] { completed->Deliver(); };
+    if (!started) return thread->RunInline(std::move(deliver));
+    thread->Dispatch(std::move(deliver));
+  };
 }
 
-Completion<SendResult> AsyncSends::AdmitWith(std::optional<AsyncBudget::Permit> permit,
-                                             const std::shared_ptr<AsyncSend>& send, Duration timeout) {
-  const ClientObserver::OutgoingSend observed{send->messages()};
-  const bool admitted = permit.has_value();
-  if (auto held = admitted ? std::move(permit) : ReserveForRejection(observed.messages)) {
-    send->permit.emplace(*std::move(held));
-  }
-  if (admitted && send->permit->paced()) {
-    send->began = runtime_.env().clock().Monotonic();
-    send->timeout = timeout;
-  }
-  Completion<SendResult> done = CompletionOf(send, callbacks_, runtime_.env().clock());
-  if (admitted) return done;
-  if (observer_) done = Observe(observed, {}, std::move(done));
-  reject_(*send, ExhaustedError(), std::move(done));
-  return {};
-}
-
-Completion<SendResult> AsyncSends::HoldPermit(AsyncBudget::Permit permit,
-                                              AsyncBudget::Permit::Sample expected,
-                                              Completion<SendResult> done) {
-  const Clock& clock = runtime_.env().clock();
-  return [held = std::optional(std::move(permit)), &clock, began = clock.Monotonic(), expected,
+Completion<SendResult> AsyncSends::Hold(AsyncBudget::Charge charge, Completion<SendResult> done) {
+  return [held = std::optional<AsyncBudget::Permit>(std::in_place, budget_, charge),
           callbacks = options_.client.send_hooks.empty() ? nullptr : callbacks_,
           then = std::move(done)](Result<SendResult> result) mutable {
-    held->RecordResult({result.ok(), clock.Monotonic() - began, expected.timeout, expected.round_trip});
     // Hold the permit until the hooks have run, so that slow hooks cannot pile up.
     if (callbacks) callbacks->Post([last = std::move(held)] {});
     held.reset();
@@ -151,17 +128,18 @@ Completion<SendResult> AsyncSends::HoldPermit(AsyncBudget::Permit permit,
   };
 }
 
-Completion<SendResult> AsyncSends::Observe(const ClientObserver::OutgoingSend& sending,
-                                           const SelectorThread& hook_thread, Completion<SendResult> done) {
+Completion<SendResult> AsyncSends::Track(std::span<const Message> messages, ClientObserver::SendStates states,
+                                         const SelectorThread& hook_thread, Completion<SendResult> done) {
+  if (observer_ == nullptr) return done;
   auto run = [hook_thread, callbacks = callbacks_](std::function<void()> hooks) {
     if (hook_thread) return hook_thread(std::move(hooks));
     if (callbacks->Start().ok()) return callbacks->Post(std::move(hooks));
     hooks();
   };
-  return [observed = observer_->BeforeSend(sending, std::move(run)),
+  return [observed = observer_->TrackSend(messages, std::move(states), std::move(run)),
           done = std::move(done)](Result<SendResult> result) mutable {
     observed(result);
-    if (done) done(std::move(result));
+    done(std::move(result));
   };
 }
 

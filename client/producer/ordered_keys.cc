@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/producer/ordered_keys.h"
 
+#include <utility>
+
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
 namespace {
 
-thread_local const OrderedKeys::Key* key_of_running_callback = nullptr;
+constexpr char kTopicEnd = '\0';
+
+thread_local const OrderedKey* key_of_running_callback = nullptr;
 
 }  // namespace
 
@@ -15,46 +19,80 @@ OrderedKeys::CallbackScope::CallbackScope(Ticket ticket)
 
 OrderedKeys::CallbackScope::~CallbackScope() { key_of_running_callback = outer_; }
 
-OrderedKeys::Ticket OrderedKeys::Enter(Key key) {
-  const MutexLock lock(mutex_);
-  const auto entry = states_.try_emplace(std::move(key)).first;
-  ++entry->second.tickets;
-  return {&entry->first, [self = shared_from_this(), entry](const Key*) { self->Leave(entry); }};
+const std::string& OrderedKeys::NameOf(std::string_view topic, std::string_view sharding_key) {
+  return last_name_.assign(topic).append(1, kTopicEnd).append(sharding_key);
 }
 
-void OrderedKeys::Leave(States::iterator key) {
-  const MutexLock lock(mutex_);
-  if (--key->second.tickets == 0 && key->second.cause.ok()) states_.erase(key);
+void OrderedKeys::EraseIfUnused(const OrderedKey& key) {
+  if (key.sends + key.tickets == 0 && !key.blocked) keys_.erase(NameOf(key.topic, key.sharding_key));
 }
 
-void OrderedKeys::Block(const Ticket& ticket, const Status& cause) {
+OrderedKey* OrderedKeys::Enter(std::string_view topic, std::string_view sharding_key) {
   const MutexLock lock(mutex_);
-  if (Status& first = states_[*ticket].cause; first.ok()) first = cause;
-}
-
-Status OrderedKeys::Check(const Ticket& ticket) const {
-  const MutexLock lock(mutex_);
-  const Status& cause = states_.find(*ticket)->second.cause;
-  if (cause.ok()) return {};
-  return Status(
-             StatusCode::kFailedPrecondition,
-             StrCat("key '", Printable(ticket->sharding_key),
-                    "' is blocked until Producer::ResumeKey, because an earlier send failed: ", cause.text()))
-      .WithPersisted(Persisted::kNo);
-}
-
-Status OrderedKeys::Resume(const Key& key) {
-  const MutexLock lock(mutex_);
-  const auto entry = states_.find(key);
-  if (entry == states_.end() || entry->second.cause.ok()) return {};
-  const size_t others = entry->second.tickets - (key_of_running_callback == &entry->first ? 1 : 0);
-  if (others > 0) {
-    return {StatusCode::kBusy, StrCat("key '", Printable(key.sharding_key), "' has ", others,
-                                      " more failed sends; resume it in or after their last callback")};
+  const auto [entry, added] = keys_.try_emplace(NameOf(topic, sharding_key));
+  OrderedKey& key = entry->second;
+  if (added) {
+    key.topic = std::string_view(entry->first).substr(0, topic.size());
+    key.sharding_key = std::string_view(entry->first).substr(topic.size() + 1);
   }
-  entry->second.cause = {};
-  if (entry->second.tickets == 0) states_.erase(entry);
+  ++key.sends;
+  return &key;
+}
+
+void OrderedKeys::Leave(OrderedKey& key, size_t sends) {
+  const MutexLock lock(mutex_);
+  key.sends -= sends;
+  EraseIfUnused(key);
+}
+
+OrderedKeys::Ticket OrderedKeys::TicketOf(OrderedKey& key) {
+  const MutexLock lock(mutex_);
+  ++key.tickets;
+  return {&key, [self = shared_from_this()](OrderedKey* held) {
+            const MutexLock returning(self->mutex_);
+            --held->tickets;
+            self->EraseIfUnused(*held);
+          }};
+}
+
+bool OrderedKeys::Block(OrderedKey& key, const Status& cause, When when) {
+  const MutexLock lock(mutex_);
+  if (key.blocked || (when == When::kIfAnotherSendWaits && key.sends == 1)) return false;
+  key.error =
+      Status(StatusCode::kFailedPrecondition,
+             StrCat("key '", Printable(key.sharding_key),
+                    "' is blocked until Producer::ResumeKey, because an earlier send failed: ", cause.text()))
+          .WithPersisted(Persisted::kNo);
+  key.blocked = true;
+  ++blocked_count_;
+  return true;
+}
+
+Status OrderedKeys::Check(const OrderedKey& key) const {
+  if (!key.blocked) return {};
+  const MutexLock lock(mutex_);
+  return key.error;
+}
+
+Status OrderedKeys::Resume(std::string_view topic, std::string_view sharding_key) {
+  const MutexLock lock(mutex_);
+  const auto entry = keys_.find(NameOf(topic, sharding_key));
+  if (entry == keys_.end() || !entry->second.blocked) return {};
+  OrderedKey& key = entry->second;
+  if (key.sends > 0 || key.tickets > (key_of_running_callback == &key ? 1U : 0U)) {
+    return {StatusCode::kBusy, StrCat("key '", Printable(sharding_key),
+                                      "' has more failed sends; resume it in or after their last callback")};
+  }
+  key.error = {};
+  key.blocked = false;
+  --blocked_count_;
+  EraseIfUnused(key);
   return {};
+}
+
+size_t OrderedKeys::blocked_count() const {
+  const MutexLock lock(mutex_);
+  return blocked_count_;
 }
 
 }  // namespace orbitmq::client

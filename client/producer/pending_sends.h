@@ -31,6 +31,7 @@ class PendingSends final {
   // may be kNever.
   void Await(MonoTime deadline, Completion<Done> done);
   size_t size() const { return size_; }
+  uint64_t next_serial() const { return next_serial_; }
 
  private:
   struct Waiter {

@@ -9,9 +9,8 @@
 #include <vector>
 
 #include "client/message/outgoing_message.h"
+#include "client/producer/accumulator.h"
 #include "client/producer/async_sends.h"
-#include "client/producer/batch_collector.h"
-#include "client/producer/ordered_sends.h"
 #include "client/producer/pending_requests.h"
 #include "client/producer/sender.h"
 #include "client/runtime/blocking_wait.h"
@@ -61,7 +60,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   // or with kTimeout.
   void Flush(Duration timeout, Completion<Done> done);
   Status ResumeKey(const std::string& topic, const std::string& sharding_key);
-  ProducerStatistics Statistics() const { return async_.Statistics(); }
+  ProducerStatistics Statistics() const;
 
   // Like Send. The reply body may still be compressed; see DecompressReply.
   void Request(Message message, SendOptions options, Completion<ReceivedMessage> done,
@@ -116,43 +115,40 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   // One call of a method that sends.
   struct SendCall {
     SendMode mode = SendMode::kBlocking;
-    SendOptions options;
-    Completion<SendResult> done;
+    SendOptions options{};
+    Completion<SendResult> done{};
     SelectorThread selector_thread{};
-    OrderedKeys::Ticket ticket{};                          // Null unless the send is ordered.
+    Duration timeout{0};
+    OrderedKey* key = nullptr;                             // Null unless the send is ordered.
     std::shared_ptr<const FailedSend>* failure = nullptr;  // See OutgoingMessage::failure.
     bool half = false;
+    bool over_budget = false;                                   // See SoloSend.
+    OrderedKeys::When blocks_key = OrderedKeys::When::kAlways;  // See SoloSend.
   };
 
-  void StartCollector();
   void StartOnLoop();
-  Duration TimeoutOf(const SendOptions& options) const;
+  static Duration TimeoutOf(const SendOptions& options, Millis usual);
   Status CheckOpen() const;
-  OrderedKeys::Ticket TicketOf(std::span<const Message> messages, const SendOptions& options) const;
-  Status CheckOrderable(const OrderedKeys::Ticket& ticket, const SendTarget& target,
-                        const std::string& topic) const;
-  // Does for a blocking send what Admit and AsyncSend do for the others.
-  void PrepareBlocking(std::span<const Message> messages, SendCall& call) const;
-  // Returns nullopt if the send has been rejected.
-  std::optional<SendCall> Admit(const std::shared_ptr<AsyncSend>& send, SendOptions&& options);
-  // Observes, encodes and queues a message. Also returns the error if it rejects the message.
+  OrderedKey* EnterKey(std::span<const Message> messages, const SendOptions& options) const;
+  Status CheckOrderable(const OrderedKey* key, const SendTarget& target) const;
+  // Observes a blocking send, and gives it its place in the order.
+  void PrepareBlocking(std::span<Message> messages, SendCall& call);
+  // Whether a message is valid and may share a request.
+  bool IsBatchable(const Message& message, const SendOptions& options) const;
+  // Does for an asynchronous solo send what PrepareBlocking does. Returns nullopt if it has been rejected.
+  std::optional<SendCall> PrepareAsync(const std::shared_ptr<AsyncSend>& send, SendOptions&& options,
+                                       ClientObserver::SendStates observed,
+                                       const AsyncSends::Admission& admission);
+  // Encodes and queues a message. Also returns the error if it rejects the message.
   Status Submit(const std::shared_ptr<Message>& message, SendCall&& call);
+  // Admits, observes and submits a send whose completion does not need the callback thread.
+  Status SubmitWithoutCallback(Message message, SendCall&& call);
   void SubmitBatch(std::vector<Message>& messages, SendCall&& call);
-  // Passes on an encoded send. `batchable` is its message if that may join an automatic batch.
-  void Dispatch(OutgoingMessage&& outgoing, SendTarget&& target, Message* batchable, SendCall&& call);
+  void Enqueue(OutgoingMessage&& outgoing, SendTarget&& target, SendCall&& call);
   // Fails a send immediately or, if it is ordered, in its turn.
-  void Reject(OrderedKeys::Ticket ticket, const Status& error, Completion<SendResult> done);
-  void RejectUnadmitted(const AsyncSend& send, const Status& error, Completion<SendResult> done);
+  void Reject(const Status& error, SendCall&& call);
   Result<SendTarget> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
-  // Adds a send that CanBeCompact to its batch. Returns false if it needs an AsyncSend after all, for example
-  // to be rejected.
-  bool TryAddCompact(const Message& message, SendOptions& options, SendCallback& callback,
-                     AsyncBudget::Permit& permit);
-  // Tells the batch collector which queues the topic's sharding keys select. Runs on the loop.
-  void ShareRouteWithCollector(const std::string& topic);
-  void Enqueue(OutgoingMessage message, SendTarget target, Duration timeout, Completion<SendResult> done);
-  void EnqueueOrdered(OrderedSends::Entry entry);
   void BeginDrain(Duration drain);
   void Unregister();
   void FinishShutdown();
@@ -168,17 +164,15 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   const std::shared_ptr<ClientLog> log_;  // Shared with pending callbacks.
   std::atomic<bool> open_{true};
   std::atomic<bool> detached_{false};
-  std::shared_ptr<BatchCollector> collector_;        // Null without automatic batching. Set in Start.
   const std::shared_ptr<OrderedKeys> ordered_keys_;  // Null unless the producer is ordered.
   // Shared with in-flight sends.
   const std::shared_ptr<CallbackThread> callbacks_;
   const std::shared_ptr<ClientObserver> observer_;  // Null without hooks, tracing or metrics.
   AsyncSends async_;
+  const std::shared_ptr<Accumulator> accumulator_;
 
   // Owned by the loop.
-  PendingSends pending_sends_{runtime_->loop()};
   std::unique_ptr<Sender> sender_;
-  std::unique_ptr<OrderedSends> ordered_sends_;
   PendingRequests pending_requests_{runtime_->loop()};
   enum class Phase : uint8_t { kRunning, kDraining, kClosed };
   Phase phase_ = Phase::kRunning;

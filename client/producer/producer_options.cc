@@ -6,6 +6,7 @@
 #include "client/message/outgoing_message.h"
 #include "client/runtime/option_ranges.h"
 #include "common/message/limits.h"
+#include "common/message/message_properties.h"
 #include "common/message/names.h"
 
 namespace orbitmq::client {
@@ -13,6 +14,14 @@ namespace {
 
 constexpr Millis kBatchLingerMax{10'000};
 constexpr int64_t kBatchBytesMin = 1024;
+constexpr Millis kDefaultAsyncTimeout{30'000};
+
+// Errs on the safe side: brokers act on many such properties only in single sends.
+bool MayInstructBroker(const Properties::value_type& property) {
+  const std::string& name = property.first;
+  return name.starts_with('_') || name.starts_with("INNER_") || name.starts_with("TIMER_") ||
+         IsReservedProperty(name);
+}
 
 }  // namespace
 
@@ -26,6 +35,9 @@ Status CheckProducerOptions(const ProducerOptions& options) {
   constexpr int64_t kMillisMax = kTimeoutMax.count();
   const Status ranges = CheckRanges(
       "ProducerOptions", {{"send_timeout (ms)", options.send_timeout.count(), 1, kMillisMax},
+                          {"async_timeout (ms)", options.async_timeout.count(), 0, kMillisMax},
+                          {"batch_bytes_max", static_cast<int64_t>(options.batch_bytes_max), kBatchBytesMin,
+                           static_cast<int64_t>(limits::kMessageBodyBytesMax)},
                           {"attempt_timeout_max (ms)", options.attempt_timeout_max.count(), 0, kMillisMax},
                           {"retries", options.retries, 0, 15},
                           {"message_bytes_max", static_cast<int64_t>(options.message_bytes_max), 1,
@@ -35,17 +47,27 @@ Status CheckProducerOptions(const ProducerOptions& options) {
                           {"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kMillisMax}});
   if (!ranges.ok()) return ranges;
   if (options.batch_linger != Millis(0)) {
-    const int64_t linger_max = std::min(kBatchLingerMax, options.send_timeout - Millis(1)).count();
-    const Status batches =
-        CheckRanges("ProducerOptions", {{"batch_linger (ms)", options.batch_linger.count(), 0, linger_max},
-                                        {"batch_bytes_max", static_cast<int64_t>(options.batch_bytes_max),
-                                         kBatchBytesMin, static_cast<int64_t>(options.message_bytes_max)}});
-    if (!batches.ok()) return batches;
+    if (!options.batching)
+      return {StatusCode::kInvalidArgument, "ProducerOptions::batch_linger needs ProducerOptions::batching"};
+    const Millis timeout = options.async_timeout > Millis(0)
+                               ? std::min(options.async_timeout, options.send_timeout)
+                               : options.send_timeout;
+    const int64_t linger_max = std::min(kBatchLingerMax, timeout - Millis(1)).count();
+    const Status linger =
+        CheckRanges("ProducerOptions", {{"batch_linger (ms)", options.batch_linger.count(), 0, linger_max}});
+    if (!linger.ok()) return linger;
   }
   if (options.async_count_max == 0) {
     return {StatusCode::kInvalidArgument, "ProducerOptions::async_count_max must be at least 1"};
   }
   return {};
+}
+
+ProducerOptions ResolveProducerOptions(ProducerOptions options) {
+  if (options.async_timeout == Millis(0))
+    options.async_timeout = std::max(kDefaultAsyncTimeout, options.send_timeout);
+  options.batch_bytes_max = std::min(options.batch_bytes_max, options.message_bytes_max);
+  return options;
 }
 
 Status CheckSendOptions(const SendOptions& options, const Message* message) {
@@ -70,17 +92,17 @@ Status CheckSendOptions(const SendOptions& options, const Message* message) {
 }
 
 bool CanBatch(const Message& message, const SendOptions& options, const ProducerOptions& producer) {
-  // Brokers ignore the priorities of the messages in a batch, and Apache's also their lite topics. A
-  // message that they reject would fail its entire batch.
-  return producer.batch_linger > Millis(0) && !IsDelayed(message) && !message.priority &&
-         message.lite_topic.empty() && !options.selector && !IsRetryTopic(message.topic) &&
-         message.body.size() < producer.batch_bytes_max && !HasLargeProperties(message) &&
+  // Brokers ignore the priorities of the messages in a batch, and Apache's also their lite topics. Names with
+  // a leading % are retry topics, dead-letter topics and light message queues.
+  if (!producer.batching || IsDelayed(message) || message.priority || !message.lite_topic.empty() ||
+      message.topic.starts_with('%') || std::ranges::any_of(message.properties, MayInstructBroker))
+    return false;
+  if (message.body.size() >= producer.batch_bytes_max || IsCompressible(message.body.size(), producer) ||
+      HasLargeProperties(message))
+    return false;
+  const EarlierSend* earlier = EarlierSendOf(message);
+  return !options.selector && (earlier == nullptr || !earlier->queue) &&
          (options.timeout <= Millis(0) || options.timeout > producer.batch_linger);
-}
-
-bool CanBeCompact(const Message& message, const SendOptions& options, const ProducerOptions& producer) {
-  return CanBatch(message, options, producer) && !producer.ordered && !message.resend_token.rep &&
-         message.idempotency_key.empty() && !IsCompressible(message.body.size(), producer);
 }
 
 }  // namespace orbitmq::client

@@ -7,12 +7,12 @@ namespace orbitmq::client {
 
 // Returns kInvalidArgument for the first option that is out of range.
 Status CheckProducerOptions(const ProducerOptions& options);
-// The same for one send. `message` is its first message, or null.
+// Returns valid options with the effective `async_timeout` and `batch_bytes_max`.
+ProducerOptions ResolveProducerOptions(ProducerOptions options);
+// Like CheckProducerOptions, for one send. `message` is its first message, or null.
 Status CheckSendOptions(const SendOptions& options, const Message* message);
 
-// Whether the message is eligible for automatic batching.
+// Whether the message is eligible for automatic batching. `producer` must be resolved.
 bool CanBatch(const Message& message, const SendOptions& options, const ProducerOptions& producer);
-// Whether it also needs nothing that CompactSends lacks, unless the producer has an observer.
-bool CanBeCompact(const Message& message, const SendOptions& options, const ProducerOptions& producer);
 
 }  // namespace orbitmq::client

@@ -28,6 +28,9 @@ class QueueRotation final {
   };
   // Returns the index of the queue to use, or nullopt if none is usable.
   std::optional<size_t> Next(const std::vector<MessageQueue>& queues, const Avoid& avoid);
+  // For a caller that makes its own choice: the next queue is at this index, modulo their number.
+  size_t position() const { return next_; }
+  void Advance(size_t queues) { next_ += static_cast<uint32_t>(queues); }
 
  private:
   template <class Wanted>

@@ -55,6 +55,13 @@ inline bool IsUnknownTopic(const Status& error) {
 // error text distinguishes this from a failure with an unknown outcome.
 inline Status ClassifySendError(const Status& error) {
   if (IsUnknownQueue(error)) return error.WithPersisted(Persisted::kNo);
+  // Apache's brokers throw an exception while they encode a batch that is too large.
+  if (error.wire_code() == proto::ResponseCode::kSystemError &&
+      error.text().find("size exceeded") != std::string_view::npos) {
+    return Status(StatusCode::kInvalidArgument, error.text())
+        .WithWireCode(error.wire_code())
+        .WithPersisted(Persisted::kNo);
+  }
   const bool rejected = error.wire_code() == proto::ResponseCode::kSystemError &&
                         error.text().find("in-sync replicas not enough") != std::string_view::npos;
   if (!rejected) return error;

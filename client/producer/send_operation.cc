@@ -38,7 +38,7 @@ Status Sender::Operation::CheckPin(const TopicRoute& current) {
   const bool in_route = group != current.brokers.end();
   const auto& ring = current.hash_ring;
   const auto queue_count = static_cast<int32_t>(std::ranges::count(ring, broker, &MessageQueue::broker_name));
-  if (in_route && group->second.contains(kMasterId) && !current.deduplicating_brokers.contains(broker)) {
+  if (in_route && group->second.contains(kMasterId) && !current.dedup_windows.contains(broker)) {
     // The window was removed, or one of Apache's brokers has become the master.
     if (persisted != Persisted::kNo && has_fixed_queue())
       return {StatusCode::kUnknown, "cannot retry, because the topic no longer has a dedup.window"};
@@ -53,6 +53,14 @@ Status Sender::Operation::CheckPin(const TopicRoute& current) {
     if (!target.sharding_key.empty() && of_key.broker_name == broker) pinned->queue_id = of_key.queue_id;
   }
   return {};
+}
+
+void Sender::Operation::PinIfDeduplicated() {
+  if (!IsDeduplicatedAt(last_broker)) return;
+  pinned = MessageQueue{message.topic, last_broker, last_queue_id};
+  // After the window, the broker would store a retry again.
+  if (route && route->dedup_windows.contains(last_broker))
+    deadline = std::min(deadline, last_attempt_at + route->dedup_windows.at(last_broker));
 }
 
 void Sender::Operation::RecordPersisted(Persisted by_last_attempt) {

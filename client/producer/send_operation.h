@@ -20,15 +20,20 @@ struct Sender::Operation {
   OutgoingMessage message;
   SendTarget target;
   Duration timeout{0};
+  // The time that is divided among the brokers for one attempt each, if it is less than the timeout.
+  Duration failover_time = Duration::max();
   MonoTime deadline;
   MonoTime began;
   Completion<SendResult> done;
+  UniqueFunction<void(const Status& cause)> on_delayed;  // Optional. Called whenever the send has to wait.
   PendingSends::Token pending;
   int attempts = 0;
   int failures = 0;  // Failed attempts that count against `retries`.
   int backoffs = 0;
   bool in_flight = false;
   bool route_refreshed = false;  // Refreshed because the cached route had no writable queue.
+  bool ring_changed = false;     // The send has failed because of SendTarget::chosen_by.
+  MonoTime last_attempt_at;
   Endpoint last_address;
   std::string last_broker;
   int32_t last_queue_id = 0;
@@ -41,17 +46,21 @@ struct Sender::Operation {
   Status rejection;  // The broker error, possibly for another send, that made this send wait.
   Persisted persisted = Persisted::kNo;
   std::optional<SendResult> stored_result;  // A result other than kOk, kept while another broker is tried.
+  std::string positions;  // From the response. See proto::SendMessageResponseHeader::orbitmq_positions.
   Timer timer;
 
   bool completed() const { return index == kNoIndex; }
   // Whether the send must not fail over to another queue.
   bool has_fixed_queue() const { return target.has_fixed_queue() || message.has_idempotency_key; }
   bool IsDeduplicatedAt(const std::string& broker) const {
-    return pinned || (route && route->deduplicating_brokers.contains(broker));
+    return pinned || (route && route->dedup_windows.contains(broker));
   }
   // Call when the last attempt may have stored the message.
-  void PinIfDeduplicated() {
-    if (IsDeduplicatedAt(last_broker)) pinned = MessageQueue{message.topic, last_broker, last_queue_id};
+  void PinIfDeduplicated();
+  void BeginWait(const Status& cause) {
+    failed_since_backoff.clear();
+    target.first_queue.reset();
+    if (on_delayed) on_delayed(cause);
   }
   // The queue that the sharding key selects. `ring` must not be empty.
   const MessageQueue& QueueOfKey(const std::vector<MessageQueue>& ring) const;

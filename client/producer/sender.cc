@@ -42,7 +42,6 @@ Sender::Sender(ClientInstance& instance, SenderSettings settings)
     : instance_(instance),
       settings_(std::move(settings)),
       random_(instance.env().NewRandom("queue rotation")),
-      rotation_(random_),
       self_(std::make_shared<Sender*>(this)) {}
 
 Sender::~Sender() {
@@ -63,8 +62,6 @@ Sender::OperationPtr Sender::NewSend(OutgoingMessage message, SendTarget target,
   op->done = std::move(done);
   return op;
 }
-
-void Sender::Reject(Operation& op, const Status& error) { op.done(error); }
 
 void Sender::Begin(OperationPtr op, PendingSends::Token pending) {
   DCHECK_ON(instance_.loop());
@@ -88,6 +85,12 @@ void Sender::CancelAll() {
   std::sort(operations.begin(), operations.end(),
             [](const OperationPtr& a, const OperationPtr& b) { return a->serial < b->serial; });
   for (const OperationPtr& op : operations) Fail(op, SendCancelledError());
+}
+
+// With one rotation for all topics, an application that alternates between two would use half of the queues.
+QueueRotation& Sender::RotationOf(const std::string& topic) {
+  if (rotations_.size() > limits::kTopicsMax) rotations_.clear();
+  return rotations_.try_emplace(topic, random_).first->second;
 }
 
 Duration Sender::TimeLeft(const Operation& op) { return op.deadline - instance_.Now(); }
@@ -125,7 +128,7 @@ void Sender::OnRouteResolved(const OperationPtr& op, const Result<RoutePtr>& rou
     if (const Status pin = op->CheckPin(**route); !pin.ok()) return Fail(op, pin);
   }
   if (op->pinned) return Attempt(op, *op->pinned);
-  if (!(*route)->deduplicating_brokers.empty()) op->route = *route;
+  if (!(*route)->dedup_windows.empty()) op->route = *route;
   if ((*route)->masterless) return AwaitRoute(op, NoMasterError(*op));
   if ((*route)->publish_queues.empty()) {
     if (!op->route_refreshed) {
@@ -173,6 +176,10 @@ void Sender::PickQueue(const OperationPtr& op, const RoutePtr& route, std::optio
                              StrCat("SendOptions::queue belongs to topic '", op->target.queue->topic,
                                     "', but the message's topic is '", op->message.topic, "'")));
     }
+    const RoutePtr& chosen_by = op->target.chosen_by;
+    op->ring_changed = chosen_by && chosen_by != route && chosen_by->hash_ring != route->hash_ring;
+    if (op->ring_changed)
+      return Fail(op, Status(StatusCode::kUnavailable, "the topic's queues have changed"));
     return Attempt(op, *op->target.queue);
   }
   const auto& ring = route->hash_ring;
@@ -182,8 +189,10 @@ void Sender::PickQueue(const OperationPtr& op, const RoutePtr& route, std::optio
   }
   if (op->message.has_idempotency_key)
     return Attempt(op, QueueOfIdempotencyKey(op->message.message_id, ring));
+  if (const auto first = std::exchange(op->target.first_queue, {})) return Attempt(op, *first);
   const auto& queues = route->publish_queues;
-  const auto next = rotation_.Next(queues, {op->last_broker, &health_, instance_.Now(), &instance_.routes()});
+  const auto next = RotationOf(op->message.topic)
+                        .Next(queues, {op->last_broker, &health_, instance_.Now(), &instance_.routes()});
   if (!next) return AwaitRoute(op, NoMasterError(*op));
   Attempt(op, queues[*next]);
 }
@@ -203,6 +212,7 @@ proto::SendMessageRequestHeaderView Sender::HeaderOf(const Operation& op, const 
   header.unit_mode = false;
   header.max_reconsume_times = op.message.max_reconsume_times;
   header.batch = op.message.kind == net::SendKind::kBatch;
+  if (op.message.as_singles) header.orbitmq_as_singles = true;
   header.rpc.bname = queue.broker_name;
   return header;
 }
@@ -226,6 +236,7 @@ void Sender::Attempt(const OperationPtr& op, const MessageQueue& queue) {
   op->last_broker = queue.broker_name;
   op->last_queue_id = queue.queue_id;
   op->last_address = *master;
+  op->last_attempt_at = instance_.Now();
   const bool deduplicated = op->IsDeduplicatedAt(queue.broker_name);
   if (op->message.has_idempotency_key && !deduplicated) settings_.on_missing_window(queue);
   // A BatchCQ topic would deduplicate a batch with an id as a whole, but its messages may be resent singly.
@@ -310,7 +321,7 @@ Status Sender::NoMasterError(const Operation& op) {
 // wait.
 void Sender::AwaitRoute(const OperationPtr& op, const Status& error) {
   if (op->stored_result) return Fail(op, error);
-  op->failed_since_backoff.clear();
+  op->BeginWait(error);
   op->timer = instance_.loop().PostAt(op->deadline, [this, op, error] { Fail(op, error); });
   awaiting_route_.emplace(op->serial, op);
   if (route_polls_.try_emplace(op->message.topic).second) PollRoutes();
@@ -343,7 +354,7 @@ void Sender::PruneRoutePolls() {
 }
 
 void Sender::AwaitBroker(const OperationPtr& op, const std::string& broker, const Status& error) {
-  op->failed_since_backoff.clear();
+  op->BeginWait(error);
   op->awaited_broker = broker;
   op->timer = instance_.loop().PostAt(op->deadline, [this, op, error] {
     // The broker's latest error, even if it was for another send, best explains the failure.
@@ -433,7 +444,8 @@ Duration Sender::AttemptTimeout(const Operation& op, const std::string& broker) 
       untried.insert(queue.broker_name);
     }
   }
-  return left / (1 + std::clamp(retries_left, 0, static_cast<int>(untried.size())));
+  const int alternatives = std::clamp(retries_left, 0, static_cast<int>(untried.size()));
+  return alternatives == 0 ? left : std::min(left, op.failover_time) / (1 + alternatives);
 }
 
 void Sender::RecordHealth(const std::string& broker, const Status& outcome, Duration took) {
@@ -458,6 +470,7 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
     EndOutage(std::exchange(op->awaited_broker, {}));
   }
   if (!reply.ok()) return RetryOrFail(op, reply.status());
+  op->positions = std::move(reply->header.orbitmq_positions);
   SendResult result = op->ResultOf(*std::move(reply), settings_.name_space);
   if (op->message.ordered && result.status != SendStatus::kOk) {
     // If a failover lost this message, the next one of its key would be stored in its place.
@@ -503,7 +516,7 @@ void Sender::RetryOrFail(const OperationPtr& op, const Status& error) {
   if (op->stored_result) return Fail(op, error);
   if (transient && error.code() == StatusCode::kUnavailable) return AwaitBroker(op, op->last_broker, error);
   if (TimeLeft(*op) <= kAttemptTimeMin) return Fail(op, error);
-  op->failed_since_backoff.clear();
+  op->BeginWait(error);
   const Duration backoff = std::min(BackoffAfter(op->backoffs++), TimeLeft(*op) - time_min);
   op->timer = instance_.loop().PostAt(instance_.Now() + backoff, [this, op] {
     if (!op->completed()) RouteAndSend(op);

@@ -47,6 +47,9 @@ struct SendTarget {
   QueueSelector selector;
   std::shared_ptr<const Message> message;  // Passed to the selector.
   SelectorThread selector_thread;          // Set if there is a selector.
+  // The route whose hash ring chose `queue`, if any. The send fails rather than follow an outdated ring.
+  RoutePtr chosen_by{};
+  std::optional<MessageQueue> first_queue{};  // For a send that can use any queue, the one to try first.
 
   // Whether the application chooses the queue.
   bool has_fixed_queue() const { return queue || !sharding_key.empty() || selector; }
@@ -75,8 +78,6 @@ class Sender final {
   // Begin completes with kCancelled.
   static OperationPtr NewSend(OutgoingMessage message, SendTarget target, Duration timeout,
                               Completion<SendResult> done);
-  // Fails a send that has not been passed to Begin.
-  static void Reject(Operation& op, const Status& error);
   void Begin(OperationPtr op, PendingSends::Token pending = {});
   void Send(OutgoingMessage message, SendTarget target, Duration timeout, Completion<SendResult> done) {
     Begin(NewSend(std::move(message), std::move(target), timeout, std::move(done)));
@@ -88,6 +89,10 @@ class Sender final {
   void CancelAll();
   // Retries the sends that are waiting for a route.
   void OnRouteChanged();
+  // Whether the broker has recently failed to respond, so that sends should prefer others.
+  bool Avoids(const std::string& broker) const { return !health_.Available(broker, instance_.Now()); }
+  // The reference is valid until the next call.
+  QueueRotation& RotationOf(const std::string& topic);
   ClientInstance& instance() const { return instance_; }
   bool has_sent_requests() const { return !registrations_.empty(); }
   // The topics that this sender has sent to.
@@ -142,7 +147,7 @@ class Sender final {
   const SenderSettings settings_;
   Random random_;
   BrokerHealth health_;
-  QueueRotation rotation_;
+  std::map<std::string, QueueRotation> rotations_;  // Keyed by topic.
   std::set<std::string> topics_;
   uint64_t next_serial_ = 1;
   std::vector<OperationPtr> operations_;             // Each operation stores its own index.

@@ -34,7 +34,7 @@ class CallbackThread final : public std::enable_shared_from_this<CallbackThread>
   // least 1) is a callback of its own: if it throws or exits the thread, the others still run.
   void Dispatch(Task callback, size_t calls = 1) { Add({std::move(callback), true, calls}); }
   // Runs a task on the thread itself. The task may block or call application code.
-  void Post(Task task) { Add({std::move(task), false}); }
+  void Post(Task task, size_t calls = 1) { Add({std::move(task), false, calls}); }
 
   // Passes the event to ClientOptions::on_event, if that is set.
   void Emit(ClientEvent event);

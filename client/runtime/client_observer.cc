@@ -57,13 +57,14 @@ std::vector<Result<SendResult>> ResultOfEach(Result<SendResult> combined, size_t
 
 }  // namespace
 
-// The fields of a message that are still needed after its send completes.
-struct ClientObserver::SentMessage {
-  size_t bytes = 0;
-  std::string_view type;
-  std::string tag;
-  std::string keys;
-};
+void CountMessage(MessageMetrics& counts, bool success, size_t bytes, Duration took) {
+  size_t bucket = 0;
+  for (const int64_t bound : MessageMetrics::kLatencyBoundsMs) bucket += took > Millis(bound) ? 1U : 0U;
+  ++(success ? counts.succeeded : counts.failed);
+  if (success) counts.body_bytes += bytes;
+  ++counts.latency_buckets[bucket];
+  counts.latency_sum += took;
+}
 
 template <class Fn>
 void ClientObserver::RunHook(Fn&& hook) {
@@ -220,14 +221,19 @@ void ClientObserver::ReportMetrics() {
 void ClientObserver::RecordMetrics(MessageMetrics ClientMetrics::*direction, bool success, size_t bytes,
                                    Duration took) {
   if (!options_.metrics) return;
-  size_t bucket = 0;
-  for (const int64_t bound : MessageMetrics::kLatencyBoundsMs) bucket += took > Millis(bound) ? 1U : 0U;
   MutexLock lock(mutex_);
-  MessageMetrics& counts = metrics_.*direction;
-  ++(success ? counts.succeeded : counts.failed);
-  if (success) counts.body_bytes += bytes;
-  ++counts.latency_buckets[bucket];
-  counts.latency_sum += took;
+  CountMessage(metrics_.*direction, success, bytes, took);
+}
+
+void ClientObserver::AddSent(const MessageMetrics& counts) {
+  MutexLock lock(mutex_);
+  MessageMetrics& sent = metrics_.sent;
+  sent.succeeded += counts.succeeded;
+  sent.failed += counts.failed;
+  sent.body_bytes += counts.body_bytes;
+  for (size_t i = 0; i < sent.latency_buckets.size(); ++i)
+    sent.latency_buckets[i] += counts.latency_buckets[i];
+  sent.latency_sum += counts.latency_sum;
 }
 
 MessageListener ClientObserver::WrapListener(MessageListener listener) {
@@ -244,19 +250,22 @@ void ClientObserver::OnDelivered(std::span<const ReceivedMessage> messages) {
   const Delivery delivery(*this, messages, ConsumeOutcome::kReturnedToCaller);
 }
 
-Completion<SendResult> ClientObserver::BeforeSend(const OutgoingSend& sending, HookThread hook_thread) {
-  std::vector<SentMessage> sent;
-  std::vector<std::pair<size_t, AfterSend>> after_hooks;  // Paired with the message index.
-  for (Message& message : sending.messages) {
+ClientObserver::SendStates ClientObserver::BeforeSend(const OutgoingSend& sending) {
+  SendStates states;
+  for (size_t i = 0; i < sending.messages.size(); ++i) {
+    Message& message = sending.messages[i];
+    const auto state = [&]() -> SendState& {
+      states.resize(sending.messages.size());
+      return states[i];
+    };
     // A message that was handed back already has the hooks' changes, and must stay the same to be
     // deduplicated.
-    std::optional<Message> copy;
+    std::unique_ptr<Message> copy;
     if (const EarlierSend* earlier = EarlierSendOf(message); earlier != nullptr && earlier->hooks_have_run)
-      copy = message;
+      copy = std::make_unique<Message>(message);
     for (const SendHook& hook : options_.send_hooks) {
       RunHook([&] {
-        if (AfterSend after = hook(copy ? *copy : message))
-          after_hooks.emplace_back(sent.size(), std::move(after));
+        if (AfterSend after = hook(copy ? *copy : message)) state().after_hooks.push_back(std::move(after));
       });
     }
     if (options_.trace.w3c_context) {
@@ -267,36 +276,46 @@ Completion<SendResult> ClientObserver::BeforeSend(const OutgoingSend& sending, H
       AddTraceContext(message, sending.request != nullptr ? sending.request : message_being_handled,
                       Random(seed()));
     }
-    SentMessage& recorded = sent.emplace_back();
-    recorded.bytes = message.body.size();
     if (!trace_) continue;
-    recorded.type = sending.half ? kTracedHalf : IsDelayed(message) ? kTracedDelayed : kTracedNormal;
-    recorded.tag = message.tag;
-    recorded.keys = Join(message.keys, " ");
+    state().type = sending.half ? kTracedHalf : IsDelayed(message) ? kTracedDelayed : kTracedNormal;
+    state().tag = message.tag;
+    state().keys = Join(message.keys, " ");
   }
-  return [self = shared_from_this(), sent = std::move(sent), after_hooks = std::move(after_hooks),
+  return states;
+}
+
+Completion<SendResult> ClientObserver::TrackSend(std::span<const Message> messages, SendStates states,
+                                                 HookThread hook_thread) {
+  std::vector<size_t> sizes;
+  for (const Message& message : messages) sizes.push_back(message.body.size());
+  return [self = shared_from_this(), sizes = std::move(sizes), states = std::move(states),
           run = std::move(hook_thread), began = clock_.Monotonic()](Result<SendResult> combined) mutable {
     const Duration took = self->clock_.Monotonic() - began;
-    auto each = ResultOfEach(std::move(combined), sent.size());
-    for (size_t i = 0; i < sent.size(); ++i) self->OnSent(sent[i], each[i], took);
-    if (after_hooks.empty()) return;
-    run([self, calls = std::move(after_hooks), results = std::move(each)] {
-      for (auto call = calls.rbegin(); call != calls.rend(); ++call) {
-        self->RunHook([&] { call->second(results[call->first]); });
-      }
+    for (const size_t bytes : sizes) self->RecordMetrics(&ClientMetrics::sent, combined.ok(), bytes, took);
+    if (states.empty()) return;
+    auto each = ResultOfEach(std::move(combined), states.size());
+    for (size_t i = 0; i < states.size(); ++i) self->TraceSend(states[i], sizes[i], each[i], took);
+    if (std::ranges::all_of(states, [](const SendState& state) { return state.after_hooks.empty(); })) return;
+    run([self, calls = std::move(states), results = std::move(each)]() mutable {
+      for (size_t i = calls.size(); i-- > 0;) self->RunAfterHooks(std::move(calls[i]), results[i]);
     });
   };
 }
 
-void ClientObserver::OnSent(const SentMessage& message, const Result<SendResult>& result, Duration took) {
-  RecordMetrics(&ClientMetrics::sent, result.ok(), message.bytes, took);
+void ClientObserver::RunAfterHooks(SendState message, const Result<SendResult>& result) {
+  for (auto hook = message.after_hooks.rbegin(); hook != message.after_hooks.rend(); ++hook)
+    RunHook([&] { (*hook)(result); });
+}
+
+void ClientObserver::TraceSend(const SendState& message, size_t bytes, const Result<SendResult>& result,
+                               Duration took) {
   if (!result.ok() || !result->trace_on || !TracesTopic(result->queue.topic)) return;
   const auto location = DecodeOffsetMessageId(result->offset_message_id);
   const int64_t took_ms = took / Millis(1);
   trace_->Add({result->message_id, message.keys},
               {"Pub", StrCat(clock_.WallMillis() - took_ms), result->region_id, group_, result->queue.topic,
                result->message_id, message.tag, message.keys,
-               location.ok() ? location->store_host.ToString() : "", StrCat(message.bytes), StrCat(took_ms),
+               location.ok() ? location->store_host.ToString() : "", StrCat(bytes), StrCat(took_ms),
                message.type, result->offset_message_id, StrCat(result->status == SendStatus::kOk)});
 }
 

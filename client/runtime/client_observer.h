@@ -23,6 +23,9 @@ namespace orbitmq::client {
 
 class ClientInstance;
 
+// Adds one message to `counts`.
+void CountMessage(MessageMetrics& counts, bool success, size_t bytes, Duration took);
+
 // The hooks, tracing and metrics of one producer or consumer (orbitmq/observability.h). Not created if the
 // client uses none of them. A consumer returns it from InstanceMember::observer, so that the instance starts
 // and stops it. The consumer itself calls either WrapListener or OnDelivered.
@@ -49,20 +52,34 @@ class ClientObserver final : public std::enable_shared_from_this<ClientObserver>
     bool half = false;                         // True for a half message.
     const ReceivedMessage* request = nullptr;  // For a reply, the original request.
   };
+  // What is still needed of a message when its send completes.
+  struct SendState {
+    std::vector<AfterSend> after_hooks;
+    std::string_view type;
+    std::string tag;
+    std::string keys;
+  };
+  using SendStates = std::vector<SendState>;  // One for each message, or none if all would be empty.
+  // Runs the hooks on the calling thread, and adds the trace context.
+  SendStates BeforeSend(const OutgoingSend& sending);
   // Runs a function on a thread that may call application code.
   using HookThread = std::function<void(std::function<void()>)>;
-  // Runs the hooks on the calling thread. Call the returned completion before notifying the application.
-  Completion<SendResult> BeforeSend(const OutgoingSend& sending, HookThread hook_thread);
+  // Starts timing a send. Call the returned completion before notifying the application.
+  Completion<SendResult> TrackSend(std::span<const Message> messages, SendStates states,
+                                   HookThread hook_thread);
+  // The steps of that completion, for a caller that has many results at a time.
+  void AddSent(const MessageMetrics& counts);
+  void TraceSend(const SendState& message, size_t bytes, const Result<SendResult>& result, Duration took);
+  void RunAfterHooks(SendState message, const Result<SendResult>& result);
+
   void OnEndTransaction(const proto::EndTransactionRequestHeader& end, std::string_view broker_address);
   void OnRecall(std::string_view topic, std::string_view message_id, const Status& outcome);
 
  private:
-  struct SentMessage;
   class Delivery;
   ClientObserver(ClientInstance& instance, ClientOptions options, const MemberKey& key, Logger& log,
                  TraceSink::Factory new_trace_sink);
 
-  void OnSent(const SentMessage& message, const Result<SendResult>& result, Duration took);
   bool TracesTopic(std::string_view topic) const { return trace_ && topic != options_.trace.topic; }
   void RecordMetrics(MessageMetrics ClientMetrics::*direction, bool success, size_t bytes, Duration took);
   void ReportMetrics();

@@ -59,7 +59,7 @@ Result<TopicRoute> BuildTopicRoute(const std::string& topic, const proto::TopicR
     const auto broker = route.brokers.find(queues.broker_name);
     const bool has_master = broker != route.brokers.end() && broker->second.contains(kMasterId);
     if ((queues.topic_sys_flag & proto::kRouteFlagDeduplicates) != 0)
-      route.deduplicating_brokers.insert(queues.broker_name);
+      route.dedup_windows[queues.broker_name] = proto::DedupWindowOfRoute(queues.topic_sys_flag);
     // Ignore the permission of a replica group without a master: a NameServer may have cleared the write bit
     // until the next master registers.
     awaits_master |= queues.write_queue_nums > 0 && (!has_master || perm::Writable(queues.perm));

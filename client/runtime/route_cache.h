@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "common/base/endpoint.h"
 #include "common/base/ids.h"
 #include "orbitmq/message_queue.h"
@@ -39,8 +40,8 @@ struct TopicRoute {
   std::vector<MessageQueue> subscribe_queues;  // Readable queues, sorted.
   bool masterless = false;  // No queue is writable now, but one may be once its broker has a master.
   std::map<std::string, BrokerAddresses> brokers;
-  std::set<std::string> clusters;               // The clusters that the brokers belong to.
-  std::set<std::string> deduplicating_brokers;  // The brokers on which the topic has a dedup.window.
+  std::set<std::string> clusters;                 // The clusters that the brokers belong to.
+  std::map<std::string, Duration> dedup_windows;  // Of the brokers on which the topic has one.
   friend bool operator==(const TopicRoute&, const TopicRoute&) = default;
 };
 using RoutePtr = std::shared_ptr<const TopicRoute>;

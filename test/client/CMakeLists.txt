@@ -51,6 +51,7 @@ orbitmq_test(NAME served_client_test
     pop/lite_topics_test.cc
     pop/pop_consumers_test.cc
     pop/pop_prefetch_test.cc
+    producer/accumulator_test.cc
     producer/exactly_once_test.cc
     producer/request_test.cc
     push/ordered_test.cc

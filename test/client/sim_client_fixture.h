@@ -72,13 +72,17 @@ class SimClientTest : public testing::Test {
     options.namesrv_addr = "10.0.0.1:10911";
     return options;
   }
+  // With one request for each message. StartProducer then also gives SendAsync the timeout of a blocking
+  // send, so that it can stand in for one.
   ProducerOptions Options() const {
     ProducerOptions options;
     options.client = Client();
     options.group = "p";
+    options.batching = false;
     return options;
   }
   void StartProducer(ProducerOptions options) {
+    if (!options.batching) options.async_timeout = options.send_timeout;
     auto core = ProducerCore::Start(runtime_, std::move(options));
     ASSERT_TRUE(core.ok()) << core.status().ToString();
     producer_ = *std::move(core);

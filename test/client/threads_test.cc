@@ -181,6 +181,7 @@ TEST_F(ThreadsTest, Shutdown_InsideACallbackAndAListener_DoesNotHang) {
 
 TEST_F(ThreadsTest, Destructor_SendsPending_RunsEachCallbackOnce) {
   fake_->NeverRespondTo(proto::RequestCode::kSendMessageV2);
+  fake_->NeverRespondTo(proto::RequestCode::kSendBatchMessage);
   std::vector<std::unique_ptr<EventCount>> counts;
   {
     ProducerOptions options;

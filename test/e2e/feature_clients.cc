@@ -239,7 +239,6 @@ class Producers final {
     // A retry stores a second copy that is due at another time, which the recall handle does not cover.
     if (name == "timers") options.retries = 0;
     options.ordered = name == "ledger";
-    if (options.ordered) options.batch_linger = Millis(5);
     return Started(Producer::Start(std::move(options)));
   }
 

@@ -187,6 +187,7 @@ class Load {
     options.async_count_max = static_cast<size_t>(width_);
     options.when_full = WhenFull::kWait;
     options.batch_linger = Millis(command_.Number("linger_ms", 0));
+    options.batching = options.batch_linger > Millis(0);  // As in Apache's client.
     return Producer::Start(std::move(options)).value();
   }
 

@@ -84,6 +84,8 @@ struct ProducerStatistics {
   size_t sends_in_flight = 0;
   // Bytes that currently count against ClientOptions::memory_bytes_max.
   size_t memory_bytes = 0;
+  // Number of sharding keys that wait for Producer::ResumeKey(). See ProducerOptions::ordered.
+  size_t blocked_keys = 0;
 };
 
 }  // namespace orbitmq

@@ -37,17 +37,17 @@ enum class BodyCompression : uint8_t {
 };
 
 // Behaviour of an asynchronous send when ProducerOptions::async_count_max or ClientOptions::memory_bytes_max
-// is reached.
+// is reached. The sends to one topic, or those with a sharding key to one of its brokers, may use up to seven
+// eighths of the memory that other sends leave free, so that they cannot lock those out.
 enum class WhenFull : uint8_t {
   // Fail the send immediately with kBusy. If sends are rejected faster than their callbacks run, the call
   // waits for the callback thread to catch up, which keeps memory bounded. It waits at most 100 ms for a
   // callback that is stuck, and never with a ClientOptions::callback_executor.
   kFail,
 
-  // Block until there is capacity. The producer also measures how fast its sends complete, and admits only as
-  // many as it can complete well within their timeout, so the caller slows down to the rate of the link. A
-  // send's timeout starts when it is admitted. A send fails with kBusy if no other send completes for as long
-  // as its timeout.
+  // Block until there is capacity, so that the caller slows down to the rate of the link. A send's timeout
+  // starts when it is admitted. A send fails with kBusy if no other send completes for as long as its
+  // timeout.
   //
   // A quota only delays the sends: each rejection by a quota restarts these timeouts, unless an earlier
   // attempt may have stored the message. This excludes requests, replies and one-way sends.
@@ -57,7 +57,8 @@ enum class WhenFull : uint8_t {
   kWait,
 };
 
-// Options for Producer::Start(), which validates them. Defaults match the Java client.
+// Options for Producer::Start(), which validates them. Options that the Java client also has have its
+// defaults, except for `batching` and `async_timeout`.
 struct ProducerOptions {
   // NameServer addresses and other options common to all clients.
   ClientOptions client{};
@@ -65,7 +66,8 @@ struct ProducerOptions {
   // Producer group name: 1 to 120 characters from `[A-Za-z0-9_%|-]`. "DEFAULT_PRODUCER" is not allowed.
   std::string group{};
 
-  // Overall timeout for a send, including retries and backoff. Range: 1 ms to 1 day.
+  // Overall timeout for a send, including retries and backoff. Range: 1 ms to 1 day. Producer::SendAsync()
+  // and Producer::SendBatchAsync() have `async_timeout` instead.
   //
   // If an attempt definitely stored nothing (no route, no master, no connection, or a broker that is
   // starting, stopping or overloaded), the producer retries with increasing backoff until this timeout
@@ -74,7 +76,7 @@ struct ProducerOptions {
 
   // Timeout for a single attempt. If a broker does not respond in time, the producer tries another broker,
   // and the message may be stored twice. 0 divides the remaining `send_timeout` by the number of brokers that
-  // can still be tried.
+  // can still be tried, also for a send that has `async_timeout`.
   Millis attempt_timeout_max{0};
 
   // Maximum number of retries after an attempt that may have stored the message or that the broker failed
@@ -111,7 +113,7 @@ struct ProducerOptions {
 
   // Maximum number of asynchronous and one-way sends in flight. At least 1. An asynchronous send counts until
   // its callback, or the first callback of its automatic batch, starts. See `when_full`.
-  size_t async_count_max = 65536;
+  size_t async_count_max = size_t{1} << 20;
 
   // How long the destructor waits for pending sends before cancelling them. Range: 0 to 1 day.
   Millis shutdown_drain{3000};
@@ -119,35 +121,48 @@ struct ProducerOptions {
   // Whether a send fails or blocks when `async_count_max` or ClientOptions::memory_bytes_max is reached.
   WhenFull when_full = WhenFull::kFail;
 
-  // Enables automatic batching, which greatly reduces the load on client and broker. A message passed to
-  // Producer::SendAsync() waits up to this long for others with the same topic, queue, timeout and
-  // Message::wait_store_ok, and they are sent in one request. Sharding keys that select the same queue share
-  // a batch. Range: 0 (disabled) to 10 s, and less than `send_timeout`.
+  // How long a message waits for others to share its request; see `batching`. Trades latency for fewer and
+  // larger requests. Range: 0 to 10 s, and less than `send_timeout`. Must be 0 without `batching`.
   //
-  // A message bypasses batching if it is compressed or delayed, has a selector or an idempotency key, may
-  // already be stored (Message::resend_token), or has at least `batch_bytes_max` bytes. The producer first
-  // sends any lingering messages of the same topic.
-  //
-  // Each callback receives its own result. If a batch fails, all its messages fail.
+  // With a linger time, each batch has an id, so a topic of type `BatchCQ` stores it as one record.
   Millis batch_linger{0};
 
-  // An automatic batch is sent as soon as its bodies and properties reach this many bytes. Range: 1 KiB to
-  // `message_bytes_max`.
+  // Maximum size of an automatic batch's bodies and properties. A full batch does not linger. At least 1 KiB;
+  // `message_bytes_max` also limits it.
   size_t batch_bytes_max = size_t{32} << 10;
 
   // Whether sends with the same topic and SendOptions::sharding_key are stored, and their callbacks called,
   // in call order, despite throttling, retries and failovers. Sends without a sharding key are not ordered.
   //
-  // A key has one request in flight, so set `batch_linger` if a key needs more than one message per round
-  // trip. A send's timeout starts when the earlier sends of its key have completed.
-  //
-  // If a send fails for any reason, its key is blocked: all later sends of the key fail with
-  // kFailedPrecondition, and store nothing, until Producer::ResumeKey(). A result other than
+  // A key has one request in flight, which carries its backlog. The producer retries until the timeout if
+  // nothing was stored or, for at most its length, if the topic has a `dedup.window`. A result other than
   // SendStatus::kOk counts as an unknown outcome.
+  //
+  // If a send fails, its key is blocked: all later sends of the key fail with kFailedPrecondition, and store
+  // nothing, until Producer::ResumeKey(). The exception is a blocking send that stored nothing, provided that
+  // no later send of its key is waiting. Blocked keys are logged, and counted in ProducerStatistics.
   //
   // An ordered producer rejects SendOptions::queue and SendOptions::selector, and a sharding key in a one-way
   // send or a request. A TransactionProducer cannot be ordered.
   bool ordered = false;
+
+  // Whether messages from Producer::SendAsync() that are waiting to be sent share a request, which greatly
+  // reduces the load on client and broker. They must have the same topic, queue, timeout and
+  // Message::wait_store_ok. Messages without a key are spread evenly over the queues.
+  //
+  // A message is sent alone if it is compressed or delayed, has a priority, a lite topic or a selector, has a
+  // property that brokers act on, may already be stored (Message::resend_token), or has at least
+  // `batch_bytes_max` bytes.
+  //
+  // Each callback receives its own result. If a broker rejects a batch, the producer splits it, so that only
+  // the offending message fails.
+  bool batching = true;
+
+  // How long Producer::SendAsync() and Producer::SendBatchAsync() keep trying, with the retries described for
+  // `send_timeout`. The time starts again whenever an earlier send to the same destination succeeds, so a
+  // backlog does not expire while it drains. Range: up to 1 day, and more than `batch_linger`. 0 selects 30
+  // s, or `send_timeout` if that is longer.
+  Millis async_timeout{0};
 };
 
 // Chooses the queue for a message. Returns an index into `queues`, which the producer reduces modulo the
@@ -160,7 +175,8 @@ using QueueSelector = std::function<size_t(const std::vector<MessageQueue>& queu
 
 // Per-send options. At most one of `queue`, `sharding_key` and `selector` may be set.
 struct SendOptions {
-  // Timeout for this send, capped at 1 day. 0 selects ProducerOptions::send_timeout.
+  // Timeout for this send, capped at 1 day. 0 selects ProducerOptions::send_timeout or
+  // ProducerOptions::async_timeout.
   Millis timeout{0};
 
   // If set, the message is sent to this queue only.

@@ -33,6 +33,8 @@ struct BasicSendMessageRequestHeader {
   std::optional<bool> unit_mode{};
   std::optional<int32_t> max_reconsume_times{};
   std::optional<bool> batch{};
+  // An OrbitMQ extension: the batch's messages get the properties that the broker adds to a single message.
+  std::optional<bool> orbitmq_as_singles{};
   BasicTopicRequestHeader<Text> rpc{};
   ORBITMQ_FIELDS(BasicSendMessageRequestHeader, ORBITMQ_REQUIRED_V2(producer_group, 'a'),
                  ORBITMQ_REQUIRED_V2(topic, 'b'), ORBITMQ_OPTIONAL_V2(default_topic, 'c'),
@@ -41,7 +43,7 @@ struct BasicSendMessageRequestHeader {
                  ORBITMQ_REQUIRED_V2(flag, 'h'), ORBITMQ_OPTIONAL_V2(properties, 'i'),
                  ORBITMQ_OPTIONAL_V2(reconsume_times, 'j'), ORBITMQ_OPTIONAL_V2(unit_mode, 'k'),
                  ORBITMQ_OPTIONAL_V2(max_reconsume_times, 'l'), ORBITMQ_OPTIONAL_V2(batch, 'm'),
-                 ORBITMQ_INHERITED(rpc))
+                 ORBITMQ_OPTIONAL(orbitmq_as_singles), ORBITMQ_INHERITED(rpc))
 };
 using SendMessageRequestHeader = BasicSendMessageRequestHeader<std::string>;
 using SendMessageRequestHeaderView = BasicSendMessageRequestHeader<std::string_view>;
@@ -55,10 +57,14 @@ struct SendMessageResponseHeader {
   std::string recall_handle{};
   std::string msg_region{};        // extField MSG_REGION.
   std::optional<bool> trace_on{};  // extField TRACE_ON. If absent, Java clients trace and Go clients do not.
+  // An OrbitMQ extension for a batch with duplicates, whose offsets are not consecutive: the comma-separated
+  // `queue_id:queue_offset` of each message.
+  std::string orbitmq_positions{};
   ORBITMQ_FIELDS(SendMessageResponseHeader, ORBITMQ_REQUIRED(msg_id), ORBITMQ_REQUIRED(queue_id),
                  ORBITMQ_REQUIRED(queue_offset), ORBITMQ_OPTIONAL(transaction_id),
                  ORBITMQ_OPTIONAL(batch_uniq_id), ORBITMQ_OPTIONAL(recall_handle),
-                 ORBITMQ_OPTIONAL_AS(msg_region, "MSG_REGION"), ORBITMQ_OPTIONAL_AS(trace_on, "TRACE_ON"))
+                 ORBITMQ_OPTIONAL_AS(msg_region, "MSG_REGION"), ORBITMQ_OPTIONAL_AS(trace_on, "TRACE_ON"),
+                 ORBITMQ_OPTIONAL(orbitmq_positions))
 };
 
 // PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361).

@@ -83,7 +83,8 @@ TEST_F(DedupFailoverTest, TruncatedOriginal_IsNeverAcknowledgedAndSuppressesNoth
 }
 
 TEST_F(DedupFailoverTest, Route_AdvertisesTheWindowOnlyWhileItIsSet) {
-  EXPECT_EQ(RouteFlags(), proto::kRouteFlagDeduplicates);
+  EXPECT_NE(RouteFlags() & proto::kRouteFlagDeduplicates, 0);
+  EXPECT_LT(proto::DedupWindowOfRoute(RouteFlags()), proto::kDedupWindowMax);
   UpdateTopic("-dedup.window", RouteFlags());
   EXPECT_EQ(RouteFlags(), 0);
 }

@@ -183,7 +183,7 @@ TEST_F(LiteSdkTest, SendAsync_OrderedProducer_KeepsOrderAndBlocksOnlyTheFailedLi
   ordered_ = true;
   Start();
   for (const char letter : {'a', 'b', 'c'}) producer_->producer().SendAsync(To("k7", letter), {}, {});
-  EXPECT_EQ(TrySend({.topic = "T", .lite_topic = "k7"}).status().code(), StatusCode::kInvalidArgument);
+  producer_->producer().SendAsync({.topic = "T", .lite_topic = "k7"}, {}, {});  // It has no body.
   EXPECT_EQ(TrySend(To("k7")).status().code(), StatusCode::kFailedPrecondition);
   Send("a", "x");
   EXPECT_TRUE(producer_->producer().ResumeKey("T", "k7").ok());

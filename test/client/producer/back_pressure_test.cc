@@ -121,10 +121,11 @@ TEST_F(BackPressureTest, SendAsync_QuotaOutlastsTheTimeouts_KeepsWaiting) {
 }
 
 TEST_F(BackPressureTest, Ordered_ThreadsResumeTheirKeys_AndKeepTheirOrder) {
-  Producer producer =
-      Producer::Start(
-          {.client = {.namesrv_addr = fake_->address().ToString()}, .group = "p", .ordered = true})
-          .value();
+  Producer producer = Producer::Start({.client = {.namesrv_addr = fake_->address().ToString()},
+                                       .group = "p",
+                                       .ordered = true,
+                                       .batching = false})
+                          .value();
   fake_->Override(proto::RequestCode::kSendMessageV2, [this](const proto::CommandView&) {
     return SendCount() % 7 == 0
                ? std::optional(net::ErrorResponse(proto::ResponseCode::kMessageIllegal, "no"))
@@ -167,12 +168,21 @@ TEST_F(BackPressureTest, Ordered_LastCallbackIsRunning_OnlyItCanResumeTheKey) {
   EXPECT_TRUE(producer.Send(NewMessage("x"), {.sharding_key = "k"}).ok());
 }
 
-// AsyncBudgetTest covers how the window adapts to a link.
-TEST_F(BackPressureTest, SendAsync_LinkNotYetProven_AdmitsFarLessThanTheMemoryBudget) {
-  Producer producer = Start(65536);
-  fake_->NeverRespondTo(proto::RequestCode::kSendMessageV2);
-  const std::future<Status> first = SendAsync(producer, std::string(100'000, 'x'), Millis(60'000));
-  EXPECT_EQ(SendAsync(producer, std::string(100'000, 'x'), Millis(50)).get().code(), StatusCode::kBusy);
+TEST_F(BackPressureTest, SendAsync_AnotherThreadWaitsForAStuckTopic_DoesNotWait) {
+  Producer producer =
+      Producer::Start({.client = {.namesrv_addr = fake_->address().ToString(), .memory_bytes_max = 64 << 10},
+                       .group = "p",
+                       .shutdown_drain = Millis(0),
+                       .when_full = WhenFull::kWait,
+                       .async_timeout = Millis(600'000)})
+          .value();
+  std::thread stuck([&] {
+    for (int i = 0; i < 100; ++i) producer.SendAsync({"Missing", std::string(1000, 'x')}, {}, {});
+  });
+  while (producer.Statistics().memory_bytes < 55 << 10) std::this_thread::yield();
+  for (int i = 0; i < 100; ++i) EXPECT_TRUE(SendAsync(producer, "x").get().ok());
+  EXPECT_EQ(producer.Shutdown(Millis(0)).code(), StatusCode::kTimeout);
+  stuck.join();
 }
 
 TEST_F(BackPressureTest, SendAsync_RejectedFasterThanCallbacksRun_SlowsCallerAndKeepsCallbacksSerial) {

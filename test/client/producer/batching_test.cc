@@ -7,6 +7,7 @@
 
 #include "client/producer/async_budget.h"
 #include "client/producer/queue_selector.h"
+#include "client/producer/send_window.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
 #include "remoting/protocol/codes.h"
@@ -28,10 +29,18 @@ class BatchingTest : public SimClientTest {
     singles_ = Singles();
   }
   void StartBatching() { StartBatching(Batching()); }
-  ProducerOptions Batching() const {
-    ProducerOptions options = Options();
-    options.batch_linger = milliseconds(20);
-    return options;
+  ProducerOptions Batching(int retries = 2) const {
+    return {.client = Client(), .group = "p", .retries = retries, .batch_linger = milliseconds(20)};
+  }
+  ProducerOptions Defaults() const { return {.client = Client(), .group = "p"}; }
+  void StartWithTwoBrokers(ProducerOptions options) {
+    ns_->fake.SetRoute(kTopic, {&a_->fake, &b_->fake}, 1);
+    StartProducer(std::move(options));
+    for (int i = 0; i < 2; ++i) ASSERT_TRUE(Send(NewMessage("first")).ok());
+  }
+  void RejectBatches(int32_t code) {
+    a_->fake.Override(RequestCode::kSendBatchMessage,
+                      [code](const proto::CommandView&) { return FakeReply(code, "no batches here"); });
   }
   size_t Batches() const { return a_->fake.RequestCount(RequestCode::kSendBatchMessage); }
   size_t Singles() const { return a_->fake.RequestCount(RequestCode::kSendMessageV2) - singles_; }
@@ -156,25 +165,94 @@ TEST_F(BatchingTest, SendAsync_InvalidMessage_DoesNotFailTheBatch) {
   for (const auto& bad : invalid) EXPECT_EQ(bad->results.at(0).status().code(), StatusCode::kInvalidArgument);
 }
 
-TEST_F(BatchingTest, SendAsync_BatchFails_FailsEveryMessage) {
-  StartBatching();
-  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
-    return FakeReply(ResponseCode::kMessageIllegal, "no batches here");
-  });
-  const auto sends = SendMany(4);
-  Run(milliseconds(30));
-  for (const auto& sent : sends) {
-    ASSERT_EQ(sent->results.size(), 1u);
-    EXPECT_EQ(sent->status().code(), StatusCode::kInvalidArgument);
-    EXPECT_EQ(sent->status().persisted(), Persisted::kNo);
+TEST_F(BatchingTest, SendAsync_BrokerRejectsAllBatches_MessagesAreSentSingly) {
+  StartBatching(Defaults());
+  RejectBatches(ResponseCode::kMessageIllegal);
+  const auto sends = SendMany(5, {.sharding_key = "k"});
+  Run(milliseconds(100));
+  ExpectAllOk(sends);
+  EXPECT_EQ(Join(a_->fake.StoredBodies(kTopic), " "), "first 0 1 2 3 4");
+}
+
+TEST_F(BatchingTest, SendAsync_OutcomeOfABatchIsUnknown_ItIsNotSplit) {
+  StartBatching(Defaults());
+  RejectBatches(ResponseCode::kSystemError);
+  const auto sends = SendMany(4, {.sharding_key = "k"});
+  Run(milliseconds(100));
+  for (const auto& sent : sends) EXPECT_EQ(sent->results.at(0).status().persisted(), Persisted::kMaybe);
+  EXPECT_EQ(Batches() + Singles(), 1u);
+}
+
+TEST_F(BatchingTest, SendAsync_DefaultOptions_OnlyWaitingMessagesShareARequest) {
+  StartBatching(Defaults());
+  const auto sends = SendMany(100);
+  Run(milliseconds(10));
+  ExpectAllOk(sends);
+  EXPECT_EQ(Batches(), 4u);
+  EXPECT_FALSE(FindProperty(a_->fake.sends().back().properties, property::kUniqueKey));
+  a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
+  for (size_t i = 1; i <= 8; ++i) {
+    SendMany(1);
+    Run(milliseconds(10));
+    EXPECT_EQ(Singles(), i);
   }
 }
 
+TEST_F(BatchingTest, SendAsync_PropertyThatBrokersActOn_IsSentAlone) {
+  StartBatching(Defaults());
+  for (const char* name : {"INNER_MULTI_DISPATCH", "__STARTDELIVERTIME", "__SHARDINGKEY", "colour"}) {
+    for (int i = 0; i < 2; ++i)
+      SendAsync({.topic = kTopic, .body = "x", .properties = {{name, "1"}}}, {.sharding_key = "k"});
+  }
+  Run(milliseconds(10));
+  EXPECT_EQ(Singles(), 6u);
+  EXPECT_EQ(Batches(), 1u);
+}
+
+TEST_F(BatchingTest, SendAsync_OneBrokerHangs_IsLeftLongBeforeTheTimeout) {
+  StartWithTwoBrokers(Defaults());
+  a_->fake.NeverRespondTo(RequestCode::kSendBatchMessage);
+  a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
+  const auto sends = SendMany(10'000);
+  Run(milliseconds(500));
+  EXPECT_GT(b_->fake.StoredBodies(kTopic).size(), 8000u);
+  Run(milliseconds(1100));
+  ExpectAllOk(sends);
+}
+
+TEST_F(BatchingTest, SendAsync_KeysOfADeadBroker_LeaveMemoryForTheOthers) {
+  ProducerOptions options = Defaults();
+  options.client.memory_bytes_max = size_t{1} << 20;
+  StartWithTwoBrokers(options);
+  network_.KillHost("10.0.0.2");
+  Run(milliseconds(100));
+  ASSERT_EQ(QueueIndexOfKey("0", 2), 0u);
+  const auto stuck = SendMany(3000, {.sharding_key = "0"});
+  const auto healthy = SendMany(100, {.sharding_key = "1"});
+  Run(milliseconds(100));
+  EXPECT_EQ(stuck.back()->results.at(0).status().code(), StatusCode::kBusy);
+  ExpectAllOk(healthy);
+}
+
+TEST_F(BatchingTest, SendAsync_DeadBrokerLeavesTheRing_WaitingKeysMoveInOrder) {
+  ProducerOptions options = Defaults();
+  options.ordered = true;
+  StartWithTwoBrokers(options);
+  network_.KillHost("10.0.0.2");
+  Run(milliseconds(100));
+  const auto sends = SendMany(1000, {.sharding_key = "0"});
+  Run(seconds(1));
+  ns_->fake.SetRoute(kTopic, {&b_->fake}, 1);
+  Run(seconds(25));
+  ExpectAllOk(sends);
+  const std::vector<std::string> stored = b_->fake.StoredBodies(kTopic);
+  ASSERT_EQ(stored.size(), 1001u);
+  for (size_t i = 0; i < sends.size(); ++i) ASSERT_EQ(stored[i + 1], std::to_string(i));
+}
+
 TEST_F(BatchingTest, SendAsync_BatchFails_ReturnsEveryBody) {
-  StartBatching();
-  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
-    return FakeReply(ResponseCode::kMessageIllegal, "no batches here");
-  });
+  StartBatching(Batching(/*retries=*/0));
+  RejectBatches(ResponseCode::kSystemError);
   const std::vector<std::string> bodies = {"first", std::string(2000, 'x'), "third"};
   std::vector<std::string> returned;
   for (const std::string& body : bodies) {
@@ -188,12 +266,10 @@ TEST_F(BatchingTest, SendAsync_BatchFails_ReturnsEveryBody) {
 }
 
 TEST_F(BatchingTest, SendAsync_BatchFails_RestoresEveryFieldAndFreesItsCapacity) {
-  ProducerOptions options = Batching();
+  ProducerOptions options = Batching(/*retries=*/0);
   options.async_count_max = 3;
   StartBatching(options);
-  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
-    return FakeReply(ResponseCode::kMessageIllegal, "no batches here");
-  });
+  RejectBatches(ResponseCode::kSystemError);
   const Message message{.topic = kTopic,
                         .body = "x",
                         .tag = "t",
@@ -274,7 +350,7 @@ TEST_F(BatchingTest, Start_LingerNotBelowSendTimeout_IsRejected) {
 
 TEST_F(BatchingTest, SendAsync_DistinctKeys_ShareOneBatchPerQueue) {
   ns_->fake.SetRoute(kTopic, {&a_->fake}, 4);
-  StartProducer(Batching());  // The route is not cached yet.
+  StartProducer(Batching());  // The route is not cached yet, so the first message goes ahead.
   for (size_t round = 1; round <= 2; ++round) {
     std::vector<std::shared_ptr<Sent>> sends;
     for (int i = 0; i < 100; ++i)
@@ -287,7 +363,7 @@ TEST_F(BatchingTest, SendAsync_DistinctKeys_ShareOneBatchPerQueue) {
                 QueueIndexOfKey(std::to_string(i), 4));
     }
   }
-  EXPECT_EQ(Singles(), 0u);
+  EXPECT_EQ(Singles(), 1u);
 }
 
 TEST_F(BatchingTest, SendAsync_QueueCountChanges_KeysFollowTheNewRoute) {
@@ -299,7 +375,7 @@ TEST_F(BatchingTest, SendAsync_QueueCountChanges_KeysFollowTheNewRoute) {
   EXPECT_EQ(Send(NewMessage("x"), keyed)->queue.queue_id, static_cast<int32_t>(QueueIndexOfKey("7", 8)));
 }
 
-// Sends as fast as the budget admits over a simulated link, and reports the worst latency and the share of
+// Sends as fast as the window admits over a simulated link, and reports the worst latency and the share of
 // the link's rate that was used.
 struct LinkResult {
   Duration latency_max{0};
@@ -308,35 +384,33 @@ struct LinkResult {
 LinkResult SendOverLink(int64_t bytes_per_second, Duration round_trip, size_t message_bytes) {
   constexpr Duration kTimeout = seconds(3);
   constexpr Duration kLength = seconds(30);
-  const auto budget = std::make_shared<AsyncBudget>(65536, size_t{64} << 20);
+  SendWindow window;
   const Duration transmission = Duration(seconds(1)) * static_cast<int64_t>(message_bytes) / bytes_per_second;
   struct InFlight {
-    AsyncBudget::Permit permit;
+    SendWindow::Slot slot;
     Duration began;
     Duration completes;
   };
   std::deque<InFlight> in_flight;
   LinkResult result;
   // Neither a one-way send nor an earlier, closer broker may pin the estimate of the round trip.
-  for (const bool is_round_trip : {true, false}) {
-    budget->TryAcquire(1, AsyncBudget::Pacing::kPaced)
-        ->RecordResult({true, Duration(1), kTimeout, is_round_trip});
-  }
+  for (const bool is_round_trip : {true, false})
+    window.Close(window.Open(1), {true, Duration(1), kTimeout, is_round_trip});
   for (Duration now{0}, link_free{0}; now < kLength; in_flight.pop_front()) {
-    while (auto permit = budget->TryAcquire(message_bytes, AsyncBudget::Pacing::kPaced)) {
+    while (window.has_room()) {
       link_free = std::max(link_free, now) + transmission;
-      in_flight.push_back({*std::move(permit), now, link_free + round_trip});
+      in_flight.push_back({window.Open(message_bytes), now, link_free + round_trip});
     }
     now = in_flight.front().completes;
     const Duration latency = now - in_flight.front().began;
-    in_flight.front().permit.RecordResult({latency < kTimeout, latency, kTimeout});
+    window.Close(in_flight.front().slot, {latency < kTimeout, latency, kTimeout});
     result.latency_max = std::max(result.latency_max, latency);
     result.utilization += std::chrono::duration<double>(transmission) / kLength;
   }
   return result;
 }
 
-TEST(AsyncBudgetTest, Pacing_AnyLink_UsesItsRateWithinHalfTheTimeout) {
+TEST(SendWindowTest, AnyLink_UsesItsRateWithinHalfTheTimeout) {
   for (const int64_t rate : {125'000, 10'000'000, 100'000'000}) {
     for (const Duration round_trip : {milliseconds(1), milliseconds(400)}) {
       const LinkResult result = SendOverLink(rate, round_trip, rate < 1'000'000 ? 2'000 : 100'000);
@@ -346,30 +420,28 @@ TEST(AsyncBudgetTest, Pacing_AnyLink_UsesItsRateWithinHalfTheTimeout) {
   }
 }
 
-TEST(AsyncBudgetTest, TryAcquire_SucceedsUpToLimits) {
-  const auto budget = std::make_shared<AsyncBudget>(3, 100);
-  auto first = budget->TryAcquire(60);
-  EXPECT_TRUE(first.has_value());
-  EXPECT_FALSE(budget->TryAcquire(41).has_value());
-  const auto second = budget->TryAcquire(40);
-  EXPECT_TRUE(second.has_value());
-  const auto third = budget->TryAcquire(0);
-  EXPECT_TRUE(third.has_value());
-  EXPECT_FALSE(budget->TryAcquire(0).has_value());
-  first.reset();
-  EXPECT_TRUE(budget->TryAcquire(60).has_value());
+TEST(AsyncBudgetTest, Acquire_SucceedsUpToLimits) {
+  AsyncBudget budget(3, 100);
+  const auto first = budget.Acquire({.topic = "a"}, {}, 60);
+  ASSERT_TRUE(first);
+  EXPECT_FALSE(budget.Acquire({.topic = "b"}, {}, 41));
+  EXPECT_FALSE(budget.Acquire({.topic = "a"}, {}, 39));  // Would leave next to nothing for other topics.
+  EXPECT_TRUE(budget.Acquire({.topic = "b"}, {}, 38));
+  EXPECT_TRUE(budget.Acquire({.topic = "c"}, {}, 1));
+  EXPECT_FALSE(budget.Acquire({.topic = "d"}, {}, 1));
+  budget.Release(*first);
+  EXPECT_TRUE(budget.Acquire({.topic = "d"}, {}, 60));
 }
 
 // Otherwise such a message could never be sent.
-TEST(AsyncBudgetTest, TryAcquire_LargerThanBudget_SucceedsOnlyWhenIdle) {
-  const auto budget = std::make_shared<AsyncBudget>(3, 100);
-  auto large = budget->TryAcquire(1000);
-  EXPECT_TRUE(large.has_value());
-  EXPECT_FALSE(budget->TryAcquire(1).has_value());
-  large.reset();
-  const auto small = budget->TryAcquire(1);
-  EXPECT_TRUE(small.has_value());
-  EXPECT_FALSE(budget->TryAcquire(1000).has_value());
+TEST(AsyncBudgetTest, Acquire_LargerThanBudget_SucceedsOnlyWhenIdle) {
+  AsyncBudget budget(3, 100);
+  const auto large = budget.Acquire({}, {}, 1000);
+  ASSERT_TRUE(large);
+  EXPECT_FALSE(budget.Acquire({}, {}, 1));
+  budget.Release(*large);
+  EXPECT_TRUE(budget.Acquire({}, {}, 1));
+  EXPECT_FALSE(budget.Acquire({}, {}, 1000));
 }
 
 }  // namespace

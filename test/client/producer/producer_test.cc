@@ -37,14 +37,16 @@ TEST_F(ProducerTest, Send_KnownTopic_ReturnsQueueAndOffset) {
   EXPECT_EQ(header.rpc.bname, "a");
 }
 
-TEST_F(ProducerTest, Send_ManyMessages_UsesAllQueuesEvenly) {
+TEST_F(ProducerTest, Send_ManyMessagesToTwoTopicsInTurn_UsesAllQueuesEvenly) {
   RouteToBoth(2);
+  ns_->fake.SetRoute("Other", {&a_->fake}, 4);
   StartProducer(Options());
   std::map<MessageQueue, int> counts;
   for (int i = 0; i < 8; ++i) {
     const auto sent = Send(NewMessage("x"));
     ASSERT_TRUE(sent.ok());
     ++counts[sent->queue];
+    producer_->Send(NewMessage("x", "Other"), {}, [](const Result<SendResult>&) {});
   }
   EXPECT_EQ(counts.size(), 4u);
   for (const auto& [queue, count] : counts) EXPECT_EQ(count, 2) << queue.broker_name << queue.queue_id;

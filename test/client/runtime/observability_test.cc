@@ -241,7 +241,7 @@ TEST_F(ObservabilityTest, PullConsumer_ReportsMessageWhenPolled) {
 
 TEST_F(ObservabilityTest, Metrics_AreReportedEachIntervalAndAtShutdown) {
   ProducerCore& producer = StartClient<ProducerCore>(ProducerConfig("p", WithMetrics()));
-  producer.SendAsync(NewMessage("no broker takes this in its 3 s"), {}, {});
+  producer.SendAsync(NewMessage("no broker takes this in its 3 s"), {.timeout = Millis(3000)}, {});
   Run(Millis(25'000));
   EXPECT_EQ(reports_.size(), 2U);
   EXPECT_TRUE(ShutdownClient(producer).ok());

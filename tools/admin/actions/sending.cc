@@ -29,6 +29,7 @@ ProducerOptions ToolProducerOptions(Cluster& cluster) {
   options.client = cluster.SdkOptions();
   options.group = "CLI_PRODUCER";
   options.send_timeout = std::chrono::duration_cast<Millis>(cluster.admin().timeout());
+  options.async_timeout = options.send_timeout;
   return options;
 }
 

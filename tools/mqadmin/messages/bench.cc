@@ -125,6 +125,8 @@ class Bench final : private LoadGenerator::Transport {
       // The first producer gets this name. Each producer has its own client and therefore its own connection.
       options.group = "CLI_BENCH_PRODUCER";
       options.send_timeout = std::chrono::duration_cast<Millis>(session_.admin().timeout());
+      options.async_timeout = options.send_timeout;
+      options.batching = false;  // Each message is a request, whose latency is what this command reports.
       options.retries = 0;  // No retries, so that every failure is visible and every message is stored once.
       options.message_bytes_max = kBodyBytesMax;
       options.compression = BodyCompression::kNone;

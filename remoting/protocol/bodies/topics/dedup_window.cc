@@ -7,6 +7,22 @@
 #include "common/base/java_int.h"
 
 namespace orbitmq::proto {
+namespace {
+
+constexpr int kWindowShift = 17;
+constexpr int64_t kRouteWindowMax = kRouteFlagsOfDedup >> kWindowShift;
+
+}  // namespace
+
+int32_t RouteFlagsOf(std::chrono::seconds window) {
+  const auto seconds = static_cast<int32_t>(std::min<int64_t>(window.count(), kRouteWindowMax));
+  return kRouteFlagDeduplicates | seconds << kWindowShift;
+}
+
+std::chrono::seconds DedupWindowOfRoute(int32_t topic_sys_flag) {
+  const int32_t seconds = (topic_sys_flag & kRouteFlagsOfDedup) >> kWindowShift;
+  return seconds == 0 ? kDedupWindowMax : std::chrono::seconds(seconds);
+}
 
 std::chrono::seconds DedupWindowOf(const TopicConfig& topic) {
   const auto found = topic.attributes.find(std::string(kDedupWindowAttribute));

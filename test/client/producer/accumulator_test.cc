@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+// Asynchronous sends with default options, against the real broker in virtual time.
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "common/base/strings.h"
+#include "common/message/message_properties.h"
+#include "remoting/protocol/bodies/security/quota_bodies.h"
+#include "test/client/served_client_fixture.h"
+
+namespace orbitmq::client {
+namespace {
+
+class AccumulatorTest : public ServedClientTest {
+ protected:
+  void Open(int32_t queues = 1, const std::string& attributes = {}) {
+    StartBroker(broker_config_);
+    ASSERT_EQ(CreateTopic("D", queues, 6, attributes).code, 0);
+    Run(Millis(2000));
+    producer_ = &StartClient<ProducerCore>(config_);
+    ASSERT_TRUE(Produce(*producer_, NewMessage("-", "D")).ok());
+  }
+  void Post(Message message, SendOptions options = {}) {
+    producer_->SendAsync(std::move(message), std::move(options),
+                         [this](SendOutcome outcome) { outcomes_.push_back(std::move(outcome)); });
+  }
+  // Each body begins with the number of its message.
+  void PostNumbers(int count, size_t bytes = 100, const SendOptions& options = {}) {
+    for (int i = 0; i < count; ++i) Post({"D", StrCat(next_number_++, std::string(bytes, ' '))}, options);
+  }
+  void Finish(Millis timeout = Millis(59'000)) {
+    const auto flushed = StartCall<Done>([&](auto done) { producer_->Flush(timeout, done); });
+    scheduler_.RunUntil(scheduler_.now() + timeout + Millis(1), [&] { return flushed->has_value(); });
+    EXPECT_TRUE(flushed->value().ok());
+    Run(Millis(1));
+    EXPECT_EQ(producer_->Statistics().memory_bytes, 0u);
+  }
+  int64_t Failures() const { return std::ranges::count(outcomes_, false, &SendOutcome::ok); }
+  std::vector<broker::DecodedMessage> Stored() {
+    std::vector<broker::DecodedMessage> all;
+    for (auto more = PullAll("D"); !more.empty();
+         more = broker::Decode(Pull({.topic = "D", .offset = std::ssize(all)})))
+      all.insert(all.end(), more.begin(), more.end());
+    return all;
+  }
+  void ExpectStoredInOrder() {
+    const auto stored = Stored();
+    ASSERT_EQ(std::ssize(stored), 1 + next_number_);
+    for (int i = 0; i < next_number_; ++i) ASSERT_EQ(std::stoi(stored[i + 1].body), i);
+  }
+  Status SendBlocking(const std::string& key) {
+    return Await<SendResult>([&](auto done) {
+             producer_->Send({"D", "x"}, {.sharding_key = key}, done);
+           })
+        .status();
+  }
+
+  broker::BrokerOptions broker_config_ = BrokerConfig();
+  ProducerOptions config_ = ProducerConfig("p");
+  ProducerCore* producer_ = nullptr;
+  std::vector<SendOutcome> outcomes_;
+  int next_number_ = 0;
+};
+
+TEST_F(AccumulatorTest, Burst_OfAnySize_IsSpreadEvenly) {
+  Open(8);
+  for (const int count : {8, 100, 1000, 10'000}) {
+    outcomes_.clear();
+    PostNumbers(count);
+    Finish();
+    std::vector<int> per_queue(8);
+    for (const SendOutcome& outcome : outcomes_) ++per_queue.at(outcome.value().queue.queue_id);
+    const auto [least, most] = std::ranges::minmax(per_queue);
+    EXPECT_LE(most - least, 2 + count / 100) << count;
+  }
+}
+
+TEST_F(AccumulatorTest, SharedRequest_EvenInABatchTopic_StoresWhatSingleSendsWould) {
+  Open(1, "+queue.type=BatchCQ");
+  PostNumbers(3);
+  Finish();
+  const auto stored = Stored();
+  ASSERT_EQ(stored.size(), 4u);
+  PropertyMap expected = PropertiesToMap(stored[0].properties);
+  for (size_t i = 0; i < 3; ++i) {
+    expected[std::string(property::kUniqueKey)] = outcomes_.at(i).value().message_id;
+    PropertyMap found = PropertiesToMap(stored[i + 1].properties);
+    found[std::string(property::kCrc32)] = expected[std::string(property::kCrc32)];
+    EXPECT_EQ(found, expected);
+    EXPECT_EQ(outcomes_[i]->queue_offset, stored[i + 1].queue_offset);
+    EXPECT_EQ(DecodeOffsetMessageId(outcomes_[i]->offset_message_id)->log_offset.value,
+              stored[i + 1].log_offset);
+  }
+}
+
+TEST_F(AccumulatorTest, BatchExceedsTheBrokersLimit_IsSplitInOrder_AndOnlyALargeMessageFails) {
+  broker_config_.max_message_size = 2048;
+  Open();
+  const SendOptions key{.sharding_key = "k"};
+  PostNumbers(400, 100, key);
+  Post({"D", std::string(3000, 'x')}, key);
+  PostNumbers(403, 100, key);
+  Finish();
+  ASSERT_EQ(Failures(), 1);
+  EXPECT_EQ(outcomes_.at(400).messages.at(0).body.size(), 3000u);
+  ExpectStoredInOrder();
+}
+
+TEST_F(AccumulatorTest, IdempotencyKeys_ShareARequest_AndDuplicatesGetTheirOriginalsOffsets) {
+  Open(1, "+dedup.window=300");
+  for (const std::string_view keys : {"abc", "dbeea"}) {
+    for (const char key : keys) Post({.topic = "D", .body = "x", .idempotency_key = {key}});
+    Finish();
+  }
+  std::string offsets;
+  for (const SendOutcome& outcome : outcomes_)
+    StrAppend(offsets, outcome.value().message_id, outcome->queue_offset);
+  EXPECT_EQ(offsets, "a1b2c3d4b2e5e5a1");
+  EXPECT_EQ(PullAll("D").size(), 6u);
+}
+
+TEST_F(AccumulatorTest, Outage_ShorterThanTheTimeout_FailsNothing) {
+  config_.ordered = true;
+  Open();
+  Stop();
+  Run(Millis(100));
+  for (int second = 0; second < 25; ++second, Run(Millis(1000))) PostNumbers(200, 100, {.sharding_key = "k"});
+  Start(BrokerConfig());
+  Finish();
+  EXPECT_EQ(Failures(), 0);
+  ExpectStoredInOrder();
+}
+
+TEST_F(AccumulatorTest, LongOutage_EachSendGetsItsOwnThirtySeconds) {
+  Open();
+  Stop();
+  Run(Millis(100));
+  for (int tenth = 0; tenth < 400; ++tenth, Run(Millis(100))) PostNumbers(1);
+  EXPECT_NEAR(static_cast<double>(Failures()), 100, 3);
+  for (const SendOutcome& outcome : outcomes_) {
+    EXPECT_EQ(outcome.status().code(), StatusCode::kUnavailable) << outcome.status().ToString();
+    EXPECT_EQ(outcome.status().persisted(), Persisted::kNo);
+  }
+  Start(BrokerConfig());
+  Finish();
+  EXPECT_LT(Failures(), 130);
+  EXPECT_EQ(std::ssize(Stored()), 401 - Failures());
+}
+
+TEST_F(AccumulatorTest, ShortTimeout_BehindABacklog_ExpiresInTime) {
+  Open();
+  Stop();
+  Run(Millis(100));
+  PostNumbers(2000);
+  Post({"D", "urgent"}, {.timeout = Millis(200)});
+  Run(Millis(250));
+  ASSERT_EQ(outcomes_.size(), 1u);
+  EXPECT_EQ(outcomes_[0].messages.at(0).body, "urgent");
+}
+
+TEST_F(AccumulatorTest, Shutdown_InAnOutage_HandsBackEveryMessage) {
+  Open(4);
+  Stop();
+  Run(Millis(100));
+  PostNumbers(5000);
+  EXPECT_EQ(ShutdownClient(*producer_).code(), StatusCode::kTimeout);
+  Run(Millis(1));
+  std::map<int, StatusCode> codes;
+  for (const SendOutcome& outcome : outcomes_) {
+    codes[std::stoi(outcome.messages.at(0).body)] = outcome.status().code();
+    ASSERT_EQ(outcome.status().code(), StatusCode::kCancelled);
+  }
+  EXPECT_EQ(codes.size(), 5000u);
+  EXPECT_EQ(producer_->Statistics().memory_bytes, 0u);
+}
+
+TEST_F(AccumulatorTest, SlowLink_BacklogOutlastsTheTimeout_FailsNothing_AndLeavesRoomForABlockingSend) {
+  config_.async_timeout = Millis(5000);
+  Open();
+  network_.SetBandwidth(broker::kBrokerIp, 125'000);
+  PostNumbers(2000, 1000);
+  Run(Millis(5000));
+  EXPECT_TRUE(Await<SendResult>([&](auto done) { producer_->Send({"T", "x"}, {}, done); }).ok());
+  EXPECT_LT(outcomes_.size(), 1000u);
+  Finish(Millis(20'000));
+  EXPECT_EQ(Failures(), 0);
+  network_.RemoveAllFaults();
+  ExpectStoredInOrder();
+}
+
+TEST_F(AccumulatorTest, MissingOrThrottledTopic_FillsOnlyItsShare_AndDelaysNoOther) {
+  broker_config_.auto_create_topic_enable = false;
+  config_.client.memory_bytes_max = size_t{1} << 20;
+  Open();
+  caller_->Call(proto::RequestCode::kUpdateQuota,
+                proto::UpdateQuotaRequestHeader{.kind = "topic", .name = "T", .send_messages = 2});
+  for (const char* stuck : {"Missing", "T"}) {
+    for (int i = 0; i < 1500; ++i, Run(Millis(1))) Post({stuck, std::string(1000, 'x')});
+    EXPECT_EQ(outcomes_.back().status().code(), StatusCode::kBusy);
+    outcomes_.clear();
+    PostNumbers(20);
+    Run(Millis(20));
+    EXPECT_EQ(std::ranges::count_if(outcomes_,
+                                    [](const auto& sent) { return sent.ok() && sent->queue.topic == "D"; }),
+              20);
+  }
+}
+
+TEST_F(AccumulatorTest, Ordered_UnknownOutcome_IsNotRetriedAfterTheDedupWindow) {
+  config_.ordered = true;
+  config_.attempt_timeout_max = Millis(1000);
+  Open(1, "+dedup.window=4");
+  network_.Block(broker::kBrokerIp, kClientIp);
+  PostNumbers(1, 100, {.sharding_key = "k"});
+  Run(Millis(4500));
+  EXPECT_EQ(outcomes_.at(0).status().persisted(), Persisted::kMaybe);
+  network_.RemoveAllFaults();
+  Finish();
+  ExpectStoredInOrder();
+  EXPECT_EQ(producer_->Statistics().blocked_keys, 1u);
+  EXPECT_TRUE(Logged("has blocked its key"));
+  ASSERT_TRUE(producer_->ResumeKey("D", "k").ok());
+  EXPECT_EQ(producer_->Statistics().blocked_keys, 0u);
+}
+
+TEST_F(AccumulatorTest, Ordered_BlockingSendStoredNothing_BlocksItsKeyOnlyIfAnotherSendWaits) {
+  config_.ordered = true;
+  Open();
+  Stop();
+  Run(Millis(100));
+  EXPECT_EQ(SendBlocking("alone").code(), StatusCode::kUnavailable);
+  producer_->Send({"D", "x"}, {.sharding_key = "followed"}, [](const Result<SendResult>&) {});
+  EXPECT_EQ(SendBlocking("followed").code(), StatusCode::kFailedPrecondition);
+  Start(BrokerConfig());
+  Run(Millis(2000));
+  EXPECT_TRUE(SendBlocking("alone").ok());
+  EXPECT_EQ(SendBlocking("followed").code(), StatusCode::kFailedPrecondition);
+}
+
+TEST_F(AccumulatorTest, HooksAndMetrics_SeeEachMessageOfASharedRequest) {
+  std::string events;
+  ClientMetrics metrics;
+  config_.client.metrics = [&](const ClientMetrics& latest) { metrics = latest; };
+  config_.client.send_hooks = {[&](Message& message) {
+    return [&, body = message.body](const Result<SendResult>& sent) {
+      StrAppend(events, body, sent->queue_offset);
+    };
+  }};
+  Open();
+  for (const char* body : {"a", "bb"})
+    producer_->SendAsync({"D", body}, {}, [&](const SendOutcome&) { events += '!'; });
+  EXPECT_TRUE(ShutdownClient(*producer_).ok());
+  EXPECT_EQ(events, "-0a1bb2!!");
+  EXPECT_EQ(metrics.sent.succeeded, 3u);
+  EXPECT_EQ(metrics.sent.body_bytes, 4u);
+}
+
+}  // namespace
+}  // namespace orbitmq::client
