@@ -33,11 +33,11 @@ Status Invalid(std::string_view field, std::string_view problem) {
   return {StatusCode::kInvalidArgument, StrCat("Message::", field, " ", problem)};
 }
 
-Status CheckTagAndKeys(const Message& message) {
+Status CheckTagAndKeys(const Message& message, const EncodingRules& rules) {
   if (!message.tag.empty()) {
     const Status tag = CheckProperty(property::kTags, message.tag);
     if (!tag.ok()) return tag.Annotate("Message::tag");
-    if (!CanBeSubscribed(message.tag)) {
+    if (!rules.lenient && !CanBeSubscribed(message.tag)) {
       return Invalid("tag", StrCat("'", Printable(message.tag),
                                    "' cannot be subscribed to: a message has a single tag, without \"||\" or "
                                    "surrounding whitespace"));
@@ -60,10 +60,10 @@ std::string_view DelayingField(const Message& message) {
   return message.deliver_after != Millis(0) ? "deliver_after" : "";
 }
 
-Status CheckDelay(const Message& message) {
+Status CheckDelay(const Message& message, const EncodingRules& rules) {
   const int64_t at = ToEpochMillis(message.deliver_at);
   const int64_t after = message.deliver_after.count();
-  if (message.delay_level < 0 || message.delay_level > kDelayLevelMax) {
+  if (message.delay_level < 0 || (message.delay_level > kDelayLevelMax && !rules.lenient)) {
     return Invalid("delay_level", StrCat("is ", message.delay_level, "; it must be 0..", kDelayLevelMax));
   }
   if (at < 0 || at > kDeliverAtMax) {
@@ -74,7 +74,7 @@ Status CheckDelay(const Message& message) {
     return Invalid("deliver_after",
                    StrCat("is ", after, " ms; it must be 0..", kDeliverAfterMax, " (100 years)"));
   }
-  if ((message.delay_level > 0) + (at > 0) + (after > 0) > 1) {
+  if ((message.delay_level > 0) + (at > 0) + (after > 0) > 1 && !rules.lenient) {
     return {StatusCode::kInvalidArgument,
             "at most one of Message::delay_level, deliver_at and deliver_after may be set"};
   }
@@ -258,20 +258,20 @@ Status CheckMessageContents(const Message& message, const EncodingRules& rules) 
     return Invalid("body", StrCat("has ", message.body.size(), " bytes; at most ", rules.message_bytes_max,
                                   " are allowed (ProducerOptions::message_bytes_max)"));
   }
-  const Status tag_and_keys = CheckTagAndKeys(message);
+  const Status tag_and_keys = CheckTagAndKeys(message, rules);
   if (!tag_and_keys.ok()) return tag_and_keys;
   for (const auto& [name, value] : message.properties) {
     if (name == property::kUniqueKey)
       return Invalid("properties", "must not have the reserved name UNIQ_KEY; set Message::idempotency_key");
     if (name == kLiteTopicProperty)
       return Invalid("properties", "must not have the reserved name __LITE_TOPIC; set Message::lite_topic");
-    const Status valid = CheckUserProperty(name, value);
+    const Status valid = rules.lenient ? CheckProperty(name, value) : CheckUserProperty(name, value);
     if (!valid.ok()) return valid.Annotate("Message::properties");
   }
   if (Status priority = CheckPriority(message); !priority.ok()) return priority;
   if (Status key = CheckIdempotencyKey(message.idempotency_key); !key.ok()) return key;
   if (Status lite = CheckLiteTopic(message); !lite.ok()) return lite;
-  return CheckDelay(message);
+  return CheckDelay(message, rules);
 }
 
 bool IsDelayed(const Message& message) { return !DelayingField(message).empty(); }

@@ -77,6 +77,8 @@ struct EncodingRules {
   size_t compress_bytes_min = 4096;
   BodyCompression compression = BodyCompression::kZlib;
   int compression_level = 5;
+  // Accepts any tag, reserved property names, and delays that the broker resolves; see ApacheRulesScope.
+  bool lenient = false;
 };
 
 // Returns kInvalidArgument with the name of the field and its allowed range.

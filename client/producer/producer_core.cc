@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/message/apache_rules.h"
 #include "client/message/received_rep.h"
 #include "client/producer/producer_options.h"
 #include "client/producer/queue_query.h"
@@ -34,7 +35,7 @@ ProducerCore::ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_p
       options_(ResolveProducerOptions(std::move(options))),
       name_space_(options_.client.name_space),
       rules_{options_.message_bytes_max, options_.compress_bytes_min, options_.compression,
-             options_.compression_level},
+             options_.compression_level, ApacheRulesScope::Active()},
       key_{MemberKind::kProducer, options_.group},
       on_transaction_check_(std::move(on_check)),
       log_(std::make_shared<ClientLog>(options_.client, runtime_->env().clock(), runtime_->env().log())),
@@ -77,6 +78,7 @@ void ProducerCore::StartOnLoop() {
   settings.retry_when_not_stored_ok = options_.retry_when_not_stored_ok;
   settings.default_topic_queue_count = options_.default_topic_queue_count;
   settings.latency_fault_avoidance = options_.latency_fault_avoidance;
+  settings.fail_without_topic = rules_.lenient;
   settings.on_throttled = [this](const Status& rejection) {
     async_.budget()->RecordThrottling();
     log_->Warn("sends are waiting for a quota", {{"reason", rejection.text()}});
@@ -425,8 +427,7 @@ void ProducerCore::PublishQueues(const std::string& topic, Completion<std::vecto
 }
 
 void ProducerCore::Recall(const std::string& topic, const std::string& handle, Completion<Done> done) {
-  const Status open = CheckOpen();
-  if (!open.ok()) return done(open);
+  if (const Status open = CheckOpen(); !open.ok()) return done(open);
   const auto target = ParseRecallHandle(handle);
   if (!target.ok()) return done(target.status());
   if (target->topic != topic) {

@@ -121,7 +121,9 @@ void Sender::OnRouteResolved(const OperationPtr& op, const Result<RoutePtr>& rou
     const bool unknown = error.code() == StatusCode::kUnknown;
     const Status no_route =
         (unknown ? Status(StatusCode::kUnavailable, error.text()) : error).WithPersisted(Persisted::kNo);
-    if (no_route.retriable()) return AwaitRoute(op, no_route);
+    const bool absent = settings_.fail_without_topic && error.code() == StatusCode::kNotFound &&
+                        !instance_.routes().Find(op->message.topic);
+    if (no_route.retriable() && !absent) return AwaitRoute(op, no_route);
     return Fail(op, no_route);
   }
   if (op->pinned) {

@@ -31,6 +31,8 @@ struct SenderSettings {
   bool retry_when_not_stored_ok = false;
   int32_t default_topic_queue_count = 4;
   bool latency_fault_avoidance = false;
+  // A send fails immediately if its topic has never had a route, and no broker would create it.
+  bool fail_without_topic = false;
   // Called when a send with OutgoingMessage::waits_for_quota restarts its timeout.
   std::function<void(const Status& rejection)> on_throttled;
   // Called when a message with an idempotency key goes to a broker that does not deduplicate its topic.
