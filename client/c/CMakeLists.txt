@@ -5,6 +5,7 @@ orbitmq_module(NAME c_api
     any_producer.cc
     apache_offsets.cc
     boundary.cc
+    burst_limiter.cc
     c_message.cc
     c_producer.cc
     c_pull_consumer.cc

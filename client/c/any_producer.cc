@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/c/any_producer.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <utility>
 
 #include "client/c/handle.h"
+#include "client/message/apache_rules.h"
+#include "client/message/outgoing_message.h"
+#include "client/runtime/name_space.h"
+#include "client/runtime/option_ranges.h"
 #include "common/base/strings.h"
+#include "common/message/limits.h"
 #include "common/message/names.h"
 
 namespace orbitmq::client::c {
@@ -36,7 +43,22 @@ Result<std::vector<MessageQueue>> QueuesForSend(Producer& producer, const std::s
   return created;
 }
 
+void PaceSend(Producer& producer, BurstLimiter& limiter) {
+  limiter.Pace([&producer] { return producer.Statistics().memory_bytes; });
+}
+
 }  // namespace
+
+Millis TimeoutOfAttempts(int attempt_milliseconds, int attempts) {
+  return std::min(Millis(std::max(attempt_milliseconds, 1)) * attempts, kTimeoutMax);
+}
+
+Status CheckBodySize(const std::string& body, int bytes_max) {
+  if (std::cmp_less_equal(body.size(), bytes_max)) return {};
+  return {
+      StatusCode::kInvalidArgument,
+      StrCat("the body has ", body.size(), " bytes, but the producer's maximum message size is ", bytes_max)};
+}
 
 void SetCompressLevel(ProducerOptions& options, int level) {
   options.compression = level == 0 ? BodyCompression::kNone : BodyCompression::kZlib;
@@ -44,7 +66,12 @@ void SetCompressLevel(ProducerOptions& options, int level) {
 }
 
 Result<std::shared_ptr<AnyProducer>> StartAnyProducer(ProducerOptions options, TransactionChecker checker) {
-  options.when_full = WhenFull::kWait;  // Programs written for rocketmq-client-cpp expect no limit.
+  const ApacheRulesScope rules;
+  options.attempt_timeout_max = options.send_timeout;
+  options.message_bytes_max = limits::kMessageBodyBytesMax;  // See CheckBodySize.
+  options.when_full = WhenFull::kFail;
+  options.async_count_max = SIZE_MAX;
+  options.client.memory_bytes_max = BurstLimiter::kBudgetBytes;
   const auto share = [](auto started) -> Result<std::shared_ptr<AnyProducer>> {
     if (!started.ok()) return started.status();
     return std::make_shared<AnyProducer>(*std::move(started));
@@ -52,8 +79,10 @@ Result<std::shared_ptr<AnyProducer>> StartAnyProducer(ProducerOptions options, T
   // Their checkers need not be thread-safe.
   if (checker)
     return share(TransactionProducer::Start(std::move(options), std::move(checker), {.check_threads = 1}));
-  // The SDK rejects these names, but the group matters only for transactions.
-  if (options.group.empty() || options.group == "DEFAULT_PRODUCER") options.group = "DEFAULT_CPP_PRODUCER";
+  // Brokers do not register a producer under an invalid name, which matters only for transactions.
+  const bool valid = CheckGroupName(Namespace(options.client.name_space).Qualify(options.group)).ok();
+  if (!valid || options.group.empty() || options.group == names::kDefaultProducerGroup)
+    options.group = "DEFAULT_CPP_PRODUCER";
   return share(Producer::Start(std::move(options)));
 }
 
@@ -62,6 +91,21 @@ Status StopAnyProducer(AnyProducer& producer) {
   if (transactional == nullptr) return StopClient(std::get<Producer>(producer));
   // A shutdown inside a local transaction would wait for that transaction.
   return StopClient(*transactional, transactional != producer_in_transaction);
+}
+
+Status SendPacedAsync(Producer& producer, BurstLimiter& limiter, Message message, SendOptions options,
+                      SendCallback callback) {
+  // The SDK would report an invalid message only to the callback, and there may be none.
+  const EncodingRules rules{.message_bytes_max = limits::kMessageBodyBytesMax, .lenient = true};
+  if (Status valid = CheckMessage(message, rules); !valid.ok()) return valid;
+  PaceSend(producer, limiter);
+  producer.SendAsync(std::move(message), std::move(options), limiter.Track(std::move(callback)));
+  return {};
+}
+
+Status SendPacedOneway(Producer& producer, BurstLimiter& limiter, Message message, SendOptions options) {
+  PaceSend(producer, limiter);
+  return producer.SendOneway(std::move(message), std::move(options));
 }
 
 Result<std::vector<MessageQueue>> QueuesForSelector(Producer& producer, const std::string& topic) {

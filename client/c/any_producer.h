@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/c/burst_limiter.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/transaction_producer.h"
 
@@ -15,13 +16,28 @@ namespace orbitmq::client::c {
 
 using AnyProducer = std::variant<Producer, TransactionProducer>;
 
+// How many attempts rocketmq-client-cpp makes by default.
+inline constexpr int kDefaultSendAttempts = 5;
+
+// Returns the SDK's timeout for a send. That of rocketmq-client-cpp applies to each attempt.
+Millis TimeoutOfAttempts(int attempt_milliseconds, int attempts);
+
+// Enforces the application's limit, which unlike that of the SDK can change while the producer runs.
+Status CheckBodySize(const std::string& body, int bytes_max);
+
 // Applies a zlib level, for which 0 means no compression and -1 the default.
 void SetCompressLevel(ProducerOptions& options, int level);
 
-// Starts a transaction producer if there is a checker, and otherwise an ordinary one.
+// Starts a transaction producer if there is a checker, and otherwise an ordinary one. Set
+// `options.send_timeout` to the timeout of one attempt.
 Result<std::shared_ptr<AnyProducer>> StartAnyProducer(ProducerOptions options, TransactionChecker checker);
 // See StopClient.
 Status StopAnyProducer(AnyProducer& producer);
+
+// The sends that do not wait for the broker. `callback` may be empty, and is called only if the result is OK.
+Status SendPacedAsync(Producer& producer, BurstLimiter& limiter, Message message, SendOptions options,
+                      SendCallback callback);
+Status SendPacedOneway(Producer& producer, BurstLimiter& limiter, Message message, SendOptions options);
 
 // Returns the queues for a selector (at least one), including those that brokers would create for a new
 // topic. The SDK's own selectors do not fit: for asynchronous sends they run later, on another thread, when

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/c/c_message.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -25,6 +26,44 @@ CMessageExt::CMessageExt(const orbitmq::ReceivedMessage& message)
 
 namespace orbitmq::client::c {
 namespace {
+
+// What clients and brokers add to a message on its way. A send omits these, because they would misroute a
+// message that the application forwards.
+constexpr std::string_view kHistoryProperties[] = {property::kBornHost,
+                                                   property::kBornTimestamp,
+                                                   property::kCluster,
+                                                   property::kConsumeStartTime,
+                                                   property::kCrc32,
+                                                   property::kDlqOriginMessageId,
+                                                   property::kDlqOriginTopic,
+                                                   property::kDupInfo,
+                                                   property::kFirstPopTime,
+                                                   property::kInnerBase,
+                                                   property::kInnerMultiQueueOffset,
+                                                   property::kInnerNum,
+                                                   property::kMaxOffset,
+                                                   property::kMaxReconsumeTimes,
+                                                   property::kMinOffset,
+                                                   property::kMsgRegion,
+                                                   property::kOriginMessageId,
+                                                   property::kPopCk,
+                                                   property::kPopCkOffset,
+                                                   property::kProducerGroup,
+                                                   property::kRealQueueId,
+                                                   property::kRealTopic,
+                                                   property::kReconsumeTime,
+                                                   property::kRetryTopic,
+                                                   property::kTimerDelayLevel,
+                                                   property::kTimerDequeueMs,
+                                                   property::kTimerEnqueueMs,
+                                                   property::kTimerOutMs,
+                                                   property::kTimerRollTimes,
+                                                   property::kTraceSwitch,
+                                                   property::kTransactionCheckTimes,
+                                                   property::kTransactionId,
+                                                   property::kTransactionPrepared,
+                                                   property::kTransactionPreparedQueueOffset,
+                                                   property::kUniqueKey};
 
 Status InvalidValue(std::string_view name, std::string_view value, std::string_view expected) {
   return {StatusCode::kInvalidArgument,
@@ -84,7 +123,9 @@ Status ApplyProperty(const std::string& name, const std::string& value, Message&
     if (!number) return InvalidValue(name, value, "a 64-bit integer");
     if (name == property::kTimerDelayMs) out.deliver_after = Millis(*number);
     if (name == property::kTimerDeliverMs) out.deliver_at = FromEpochMillis(*number);
-  } else {
+  } else if (name == property::kTimerDelUniqueKey) {
+    return InvalidValue(name, value, "unset, because brokers would take the message for a recall");
+  } else if (std::ranges::count(kHistoryProperties, name) == 0) {
     out.properties.emplace(name, value);
   }
   return {};

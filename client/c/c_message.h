@@ -35,7 +35,7 @@ struct CBatchMessage {
 
 namespace orbitmq::client::c {
 
-// Adds a property to `out`, or sets the field that stands for it.
+// Adds a property to `out`, or sets the field that stands for it. Omits the record of an earlier delivery.
 Status ApplyProperty(const std::string& name, const std::string& value, Message& out);
 
 // Returns the SDK's form of a message, in which some system properties are fields.

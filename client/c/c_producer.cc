@@ -15,8 +15,6 @@
 #include "client/c/any_producer.h"
 #include "client/c/c_message.h"
 #include "client/c/handle.h"
-#include "client/runtime/option_ranges.h"
-#include "common/message/limits.h"
 #include "common/message/message_properties.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/transaction_producer.h"
@@ -28,6 +26,9 @@ struct CProducer final
   orbitmq::Status Shutdown() { return Stop(orbitmq::client::c::StopAnyProducer); }
 
   std::atomic<int> send_timeout_ms{3000};
+  std::atomic<int> message_bytes_max{4 << 20};
+  const std::shared_ptr<orbitmq::client::c::BurstLimiter> limiter =
+      std::make_shared<orbitmq::client::c::BurstLimiter>();
   // Immutable. Null unless this is a transaction producer.
   CLocalTransactionCheckerCallback checker = nullptr;
   void* checker_argument = nullptr;
@@ -39,6 +40,9 @@ ROCKETMQ_C_LINKAGE int SetProducerCompressMsgBodyOverHowmuch(CProducer* producer
 
 namespace orbitmq::client::c {
 namespace {
+
+// As in rocketmq-client-cpp.
+constexpr int kShardingKeyAttempts = 4;
 
 CSendResult ToCResult(const SendResult& result) {
   CSendResult out{};
@@ -97,8 +101,13 @@ Status WithProducer(CProducer& handle, Fn send) {
             : "this call needs a producer from CreateTransactionProducer()");
   }
   SendOptions options;
-  options.timeout = Millis(handle.send_timeout_ms);
+  options.timeout = TimeoutOfAttempts(handle.send_timeout_ms, kDefaultSendAttempts);
   return send(*sender, std::move(options));
+}
+
+Result<Message> MessageFor(const CProducer& handle, const CMessage& message) {
+  if (Status valid = CheckBodySize(message.body, handle.message_bytes_max); !valid.ok()) return valid;
+  return ToMessage(message);
 }
 
 // Calls `send(Sender&, Message, SendOptions)`.
@@ -106,7 +115,7 @@ template <class Sender = Producer, class Fn>
 Status WithMessage(CProducer& handle, const CMessage& message, Fn send) {
   if (Status valid = handle.CheckTopic(message.topic); !valid.ok()) return valid;
   return WithProducer<Sender>(handle, [&](Sender& sender, SendOptions options) {
-    auto converted = ToMessage(message);
+    auto converted = MessageFor(handle, message);
     return converted.ok() ? send(sender, *std::move(converted), std::move(options)) : converted.status();
   });
 }
@@ -128,20 +137,23 @@ Status WithSelectedQueue(CProducer& handle, Selection selection, Fn send) {
     const int index = selection.selector(count, selection.message, selection.argument);
     if (Status valid = CheckArgument("the selector's result", index, 0, count - 1); !valid.ok()) return valid;
     options.queue = (*queues)[index];
-    auto message = ToMessage(*selection.message);
+    auto message = MessageFor(handle, *selection.message);
     return message.ok() ? send(producer, *std::move(message), std::move(options)) : message.status();
   });
 }
 
 // The steps that the two sends without a result share with their ordered variants.
-Status SendOnewayStep(Producer& producer, Message message, SendOptions options) {
-  return producer.SendOneway(std::move(message), std::move(options));
+auto SendOnewayStep(CProducer& handle) {
+  return [&handle](Producer& producer, Message message, SendOptions options) {
+    return SendPacedOneway(producer, *handle.limiter, std::move(message), std::move(options));
+  };
 }
 
-auto SendAsyncStep(SendCallback callback) {
-  return [callback = std::move(callback)](Producer& producer, Message message, SendOptions options) mutable {
-    producer.SendAsync(std::move(message), std::move(options), std::move(callback));
-    return Status();
+auto SendAsyncStep(CProducer& handle, SendCallback callback) {
+  return [&handle, callback = std::move(callback)](Producer& producer, Message message,
+                                                   SendOptions options) mutable {
+    return SendPacedAsync(producer, *handle.limiter, std::move(message), std::move(options),
+                          std::move(callback));
   };
 }
 
@@ -152,7 +164,8 @@ TransactionState ToSdkState(CTransactionStatus state) {
 }
 
 Result<std::shared_ptr<AnyProducer>> StartSdkProducer(CProducer& handle, ProducerOptions options) {
-  options.send_timeout = Millis(handle.send_timeout_ms);
+  options.send_timeout = TimeoutOfAttempts(handle.send_timeout_ms, 1);
+  options.retries = kDefaultSendAttempts - 1;
   if (handle.checker == nullptr) return StartAnyProducer(std::move(options), {});
   return StartAnyProducer(std::move(options), [self = handle.self](const ReceivedMessage& received) {
     const HandleCallbackScope scope(self.get());
@@ -210,7 +223,7 @@ int SetProducerMessageTrace(CProducer* producer, CTraceModel trace) {
 
 int SetProducerSendMsgTimeout(CProducer* producer, int milliseconds) {
   return Call({__func__}, {{"producer", producer}}, [&] {
-    Status valid = CheckArgument("milliseconds", milliseconds, 1, kTimeoutMax.count());
+    Status valid = CheckArgument("milliseconds", milliseconds, 1, std::numeric_limits<int>::max());
     if (valid.ok()) producer->send_timeout_ms = milliseconds;
     return valid;
   });
@@ -226,18 +239,17 @@ int SetProducerCompressLevel(CProducer* producer, int level) {
 }
 
 int SetProducerMaxMessageSize(CProducer* producer, int bytes) {
-  return SetOption(__func__, producer, {}, [&](ProducerOptions& options) {
-    Status valid = CheckArgument("bytes", bytes, 1, limits::kMessageBodyBytesMax);
-    if (valid.ok()) options.message_bytes_max = bytes;
+  return Call({__func__}, {{"producer", producer}}, [&] {
+    Status valid = CheckArgument("bytes", bytes, 1, std::numeric_limits<int>::max());
+    if (valid.ok()) producer->message_bytes_max = bytes;
     return valid;
   });
 }
 
 int SetProducerCompressMsgBodyOverHowmuch(CProducer* producer, int bytes) {
   return SetOption(__func__, producer, {}, [&](ProducerOptions& options) {
-    Status valid = CheckArgument("bytes", bytes, 0, std::numeric_limits<int>::max());
-    if (valid.ok()) options.compress_bytes_min = bytes;
-    return valid;
+    options.compress_bytes_min = std::max(bytes, 0);
+    return Status();
   });
 }
 
@@ -256,7 +268,7 @@ int SendBatchMessage(CProducer* producer, CBatchMessage* batch, CSendResult* res
     std::vector<Message> messages;
     for (const CMessage& message : batch->messages) {
       if (Status valid = producer->CheckTopic(message.topic); !valid.ok()) return valid;
-      auto converted = ToMessage(message);
+      auto converted = MessageFor(*producer, message);
       if (!converted.ok()) return converted.status();
       messages.push_back(*std::move(converted));
     }
@@ -269,20 +281,21 @@ int SendBatchMessage(CProducer* producer, CBatchMessage* batch, CSendResult* res
 
 int SendMessageOneway(CProducer* producer, CMessage* message) {
   return Call({__func__, PRODUCER_SEND_ONEWAY_FAILED}, {{"producer", producer}, {"message", message}},
-              [&] { return WithMessage(*producer, *message, SendOnewayStep); });
+              [&] { return WithMessage(*producer, *message, SendOnewayStep(*producer)); });
 }
 
 int SendMessageOnewayOrderly(CProducer* producer, CMessage* message, QueueSelectorCallback selector,
                              void* argument) {
   return Call({__func__, PRODUCER_SEND_ONEWAY_FAILED},
               {{"producer", producer}, {"message", message}, {"selector", selector}}, [&] {
-                return WithSelectedQueue(*producer, {selector, message, argument}, SendOnewayStep);
+                return WithSelectedQueue(*producer, {selector, message, argument}, SendOnewayStep(*producer));
               });
 }
 
 int SendMessageOrderly(CProducer* producer, CMessage* message, QueueSelectorCallback selector, void* argument,
                        int retries, CSendResult* result) {
   const auto send = [&](Producer& sender, Message converted, SendOptions options) {
+    options.timeout = TimeoutOfAttempts(producer->send_timeout_ms, 1);
     return StoreResult(sender.Send(std::move(converted), std::move(options)), result);
   };
   const auto send_with_retries = [&] {
@@ -305,6 +318,7 @@ int SendMessageOrderlyByShardingKey(CProducer* producer, CMessage* message, cons
                                     CSendResult* result) {
   const auto send = [&](Producer& sender, Message converted, SendOptions options) {
     if (*key != '\0') converted.properties.insert_or_assign(std::string(property::kShardingKey), key);
+    options.timeout = TimeoutOfAttempts(producer->send_timeout_ms, kShardingKeyAttempts);
     // Any other hash would break the order while both libraries are in use during an upgrade.
     options.selector = [hash = std::hash<std::string>()(key)](const std::vector<MessageQueue>&,
                                                               const Message&) { return hash; };
@@ -322,15 +336,16 @@ int SendMessageAsync(CProducer* producer, CMessage* message, CSendSuccessCallbac
       {{"producer", producer}, {"message", message}, {"on_success", on_success}, {"on_failure", on_failure}},
       [&] {
         return WithMessage(*producer, *message,
-                           SendAsyncStep(ToSendCallback(producer, on_success, on_failure)));
+                           SendAsyncStep(*producer, ToSendCallback(producer, on_success, on_failure)));
       });
 }
 
 int SendAsync(CProducer* producer, CMessage* message, COnSendSuccessCallback on_success,
               COnSendExceptionCallback on_failure, void* argument) {
   const auto send = [&] {
-    return WithMessage(*producer, *message,
-                       SendAsyncStep(ToSendCallback(producer, on_success, on_failure, message, argument)));
+    return WithMessage(
+        *producer, *message,
+        SendAsyncStep(*producer, ToSendCallback(producer, on_success, on_failure, message, argument)));
   };
   return Call(
       {__func__, PRODUCER_SEND_ASYNC_FAILED},
@@ -343,7 +358,7 @@ int SendMessageOrderlyAsync(CProducer* producer, CMessage* message, QueueSelecto
                             CSendExceptionCallback on_failure) {
   const auto send = [&] {
     return WithSelectedQueue(*producer, {selector, message, argument},
-                             SendAsyncStep(ToSendCallback(producer, on_success, on_failure)));
+                             SendAsyncStep(*producer, ToSendCallback(producer, on_success, on_failure)));
   };
   return Call({__func__, PRODUCER_SEND_ORDERLYASYNC_FAILED},
               {{"producer", producer},

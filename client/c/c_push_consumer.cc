@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The push consumer of the C API.
+#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <span>
@@ -86,9 +87,8 @@ int UnregisterCallback(const char* function, CPushConsumer* consumer, CallbackKi
 int SetCount(const char* function, CPushConsumer* consumer, int PushConsumerOptions::*field, int count,
              int max) {
   return SetOption(function, consumer, {}, [&](PushConsumerOptions& options) {
-    Status valid = CheckArgument("count", count, 1, max);
-    if (valid.ok()) options.*field = count;
-    return valid;
+    if (count > 0) options.*field = std::min(count, max);  // rocketmq-client-cpp ignores other values too.
+    return Status();
   });
 }
 

@@ -20,15 +20,11 @@ namespace orbitmq::client::c {
 namespace {
 
 constexpr uint64_t kTlsFileBytesMax = 1 << 20;
+constexpr int kLogFilesMax = 1000;
 
 std::string EnvironmentVariable(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? "" : value;
-}
-
-Status DomainNotSupported() {
-  return {StatusCode::kNotSupported,
-          "looking up the NameServers over HTTP is not supported; set their addresses instead of a domain"};
 }
 
 // As in rocketmq-client-cpp, the endpoint of a cloud instance is a URL whose host name starts with the
@@ -37,6 +33,7 @@ void ApplyAddresses(std::string_view addresses, ClientOptions& out) {
   constexpr std::string_view kScheme = "http://";
   if (addresses.starts_with(kScheme)) addresses.remove_prefix(kScheme.size());
   out.namesrv_addr = addresses;
+  std::ranges::replace(out.namesrv_addr, ',', ';');
   if (addresses.starts_with("MQ_INST_")) out.name_space = addresses.substr(0, addresses.find_first_of(".:"));
 }
 
@@ -115,11 +112,6 @@ Result<std::string> PathInHome(std::string_view relative) {
   return Status(StatusCode::kNotFound, StrCat("there is no home directory for ~/", relative, "; set HOME"));
 }
 
-Status ClientSettings::SetDomain(std::string_view url) {
-  domain = url;
-  return url.empty() ? Status() : DomainNotSupported();
-}
-
 Status ClientSettings::SetTrace(CTraceModel model) {
   Status valid = CheckArgument("trace", model, OPEN, CLOSE);
   if (valid.ok()) trace = model == OPEN;
@@ -132,12 +124,12 @@ Status ClientSettings::SetLogDirectory(std::string_view directory) {
   return {};
 }
 
-Status ClientSettings::SetLogRotation(int count, long mebibytes) {
-  if (Status valid = CheckArgument("count", count, 1, kLogFilesMax); !valid.ok()) return valid;
-  if (Status valid = CheckArgument("mebibytes", mebibytes, 1, kLogFileMebibytesMax); !valid.ok())
-    return valid;
-  log.file_count = count;
-  log.file_bytes_max = static_cast<uint64_t>(mebibytes) << 20;
+Status ClientSettings::SetLogRotation(int count, long size) {
+  constexpr uint64_t kMebibyte = 1 << 20;
+  const uint64_t units = std::max(size, 1L);
+  log.file_count = std::clamp(count, 1, kLogFilesMax);
+  // The unit is MiB, but the Node.js binding passes bytes.
+  log.file_bytes_max = units < kMebibyte ? units * kMebibyte : units;
   log_requested = true;
   return {};
 }
@@ -155,8 +147,12 @@ Status ClientSettings::SetLogLevel(CLogLevel level) {
 }
 
 Result<ClientOptions> ClientSettings::Resolve() const {
-  // C programs often ignore the result of a setter, and NAMESRV_ADDR may name another cluster.
-  if (!domain.empty() && addresses.empty()) return DomainNotSupported();
+  // NAMESRV_ADDR may name another cluster than the domain.
+  if (!domain.empty() && addresses.empty()) {
+    return Status(
+        StatusCode::kNotSupported,
+        "looking up the NameServers over HTTP is not supported; set their addresses instead of a domain");
+  }
   ClientOptions out;
   ApplyAddresses(addresses.empty() ? EnvironmentVariable("NAMESRV_ADDR") : addresses, out);
   if (out.namesrv_addr.empty()) {

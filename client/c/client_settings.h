@@ -12,9 +12,6 @@
 
 namespace orbitmq::client::c {
 
-inline constexpr int kLogFilesMax = 1000;
-inline constexpr long kLogFileMebibytesMax = 1 << 20;
-
 // The options that producers and consumers of librocketmq have in common. The headers document them.
 struct ClientSettings {
   std::string group;
@@ -32,10 +29,9 @@ struct ClientSettings {
   LogFileOptions log;
   ClientLogLevel log_level = ClientLogLevel::kInfo;
 
-  Status SetDomain(std::string_view url);
   Status SetTrace(CTraceModel model);
   Status SetLogDirectory(std::string_view directory);
-  Status SetLogRotation(int count, long mebibytes);
+  Status SetLogRotation(int count, long size);
   Status SetLogLevel(CLogLevel level);
 
   // Returns the SDK's options. Reads the TLS file and creates the log file.

@@ -40,6 +40,19 @@ class HandleCallbackScope final {
   const HandleCallbackScope* const outer_;
 };
 
+// Changes the settings of a running client. Rejects a change that rocketmq-client-cpp would apply
+// immediately, and without which the client would use the wrong group, user or message model.
+template <class Settings, class Fn>
+Status ChangeUnlessFixed(Settings& settings, Fn change) {
+  Settings changed = settings;
+  if (Status valid = change(changed); !valid.ok()) return valid;
+  bool fixed = changed.group != settings.group;
+  if constexpr (requires { settings.credentials; }) fixed |= changed.credentials != settings.credentials;
+  if constexpr (requires { settings.model; }) fixed |= changed.model != settings.model;
+  if (!fixed) return change(settings);  // Not a move, which would invalidate the result of Group().
+  return {StatusCode::kFailedPrecondition, "the client is running; set this option before starting it"};
+}
+
 // Collects options until it is started, and then owns a `Client` of the SDK until it is shut down. `Self` is
 // the type that C code points to, and `Options` are those of the `Client`.
 //
@@ -134,18 +147,15 @@ struct Handle {
     dropped.push_back(std::move(client));
   }
 
-  // Calls `change(ClientSettings&)` or `change(Options&)`, which returns a Status, if the client is not
-  // running.
+  // Calls `change(ClientSettings&)` or `change(Options&)`, which returns a Status. A running client keeps its
+  // settings until the next start.
   template <class Fn>
   Status Configure(Fn change) {
     const MutexLock lock(mutex);
-    if (client) {
-      return {StatusCode::kFailedPrecondition, "the client is running; set this option before starting it"};
-    }
     if constexpr (std::is_invocable_v<Fn, ClientSettings&>) {
-      return change(settings);
+      return client ? ChangeUnlessFixed(settings, change) : change(settings);
     } else {
-      return change(options);
+      return client ? ChangeUnlessFixed(options, change) : change(options);
     }
   }
 };
@@ -200,8 +210,7 @@ int SetText(const char* function, Self* handle, std::string ClientSettings::*fie
     return SetText(__func__, handle, &ClientSettings::addresses, addresses);                               \
   }                                                                                                        \
   int Set##Kind##NameServerDomain(C##Kind* handle, const char* url) {                                      \
-    return SetOption(__func__, handle, {{"url", url}},                                                     \
-                     [&](ClientSettings& settings) { return settings.SetDomain(url); });                   \
+    return SetText(__func__, handle, &ClientSettings::domain, url);                                        \
   }                                                                                                        \
   int Set##Kind##SessionCredentials(C##Kind* handle, const char* access_key, const char* secret_key,       \
                                     const char*) {                                                         \

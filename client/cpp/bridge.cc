@@ -4,7 +4,6 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-#include <algorithm>
 #include <cstring>
 
 #include "client/c/c_message.h"
@@ -19,44 +18,6 @@ namespace {
 
 namespace c = orbitmq::client::c;
 namespace property = orbitmq::property;
-
-// What clients and brokers add to a message on its way. A send omits these, and rejects other reserved names,
-// whose values the application expects to arrive.
-constexpr std::string_view kHistoryProperties[] = {property::kBornHost,
-                                                   property::kBornTimestamp,
-                                                   property::kCluster,
-                                                   property::kConsumeStartTime,
-                                                   property::kCrc32,
-                                                   property::kDlqOriginMessageId,
-                                                   property::kDlqOriginTopic,
-                                                   property::kDupInfo,
-                                                   property::kFirstPopTime,
-                                                   property::kInnerBase,
-                                                   property::kInnerMultiQueueOffset,
-                                                   property::kInnerNum,
-                                                   property::kMaxOffset,
-                                                   property::kMaxReconsumeTimes,
-                                                   property::kMinOffset,
-                                                   property::kMsgRegion,
-                                                   property::kOriginMessageId,
-                                                   property::kPopCk,
-                                                   property::kPopCkOffset,
-                                                   property::kProducerGroup,
-                                                   property::kRealQueueId,
-                                                   property::kRealTopic,
-                                                   property::kReconsumeTime,
-                                                   property::kRetryTopic,
-                                                   property::kTimerDelayLevel,
-                                                   property::kTimerDequeueMs,
-                                                   property::kTimerEnqueueMs,
-                                                   property::kTimerOutMs,
-                                                   property::kTimerRollTimes,
-                                                   property::kTraceSwitch,
-                                                   property::kTransactionCheckTimes,
-                                                   property::kTransactionId,
-                                                   property::kTransactionPrepared,
-                                                   property::kTransactionPreparedQueueOffset,
-                                                   property::kUniqueKey};
 
 sockaddr ToSocketAddress(const orbitmq::HostAddress& host) {
   sockaddr_in address{};
@@ -127,9 +88,7 @@ orbitmq::Message ToSdk(const MQMessage& message) {
         "setSysFlag() marks the body as compressed; pass the original body, which the producer compresses");
   orbitmq::Message out{.topic = message.getTopic(), .body = message.getBody(), .flag = message.getFlag()};
   for (const auto& [name, value] : message.getProperties()) {
-    if (value.empty() || std::count(std::begin(kHistoryProperties), std::end(kHistoryProperties), name) > 0)
-      continue;
-    ThrowIfFailed(c::ApplyProperty(name, value, out));
+    if (!value.empty()) ThrowIfFailed(c::ApplyProperty(name, value, out));
   }
   // A received message stays in its lite topic only if it is sent to the same parent.
   const std::string dispatch(property::kInnerMultiDispatch);
@@ -162,8 +121,7 @@ c::ClientSettings Bridge::SettingsOf(const OrbitMQClientBase& client) {
   if (client.log_requested_) {
     ThrowIfFailed(out.SetLogDirectory(client.log_directory_));
     ThrowIfFailed(out.SetLogLevel(static_cast<CLogLevel>(client.log_level_)).Annotate("setLogLevel()"));
-    ThrowIfFailed(out.SetLogRotation(std::clamp(client.log_file_count_, 1, c::kLogFilesMax),
-                                     std::clamp(client.log_file_mebibytes_, 1L, c::kLogFileMebibytesMax)));
+    ThrowIfFailed(out.SetLogRotation(client.log_file_count_, client.log_file_mebibytes_));
   }
   return out;
 }

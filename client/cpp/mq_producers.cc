@@ -5,10 +5,7 @@
 
 #include "client/c/any_producer.h"
 #include "client/cpp/bridge.h"
-#include "client/message/outgoing_message.h"
-#include "client/runtime/option_ranges.h"
 #include "common/base/strings.h"
-#include "common/message/limits.h"
 #include "common/message/message_properties.h"
 #include "rocketmq/DefaultMQProducer.h"
 #include "rocketmq/TransactionMQProducer.h"
@@ -42,6 +39,7 @@ class ListenerSlot final {
 
 struct ProducerHandle final : c::Handle<ProducerHandle, c::AnyProducer, orbitmq::ProducerOptions> {
   const std::shared_ptr<ListenerSlot> listener = std::make_shared<ListenerSlot>();
+  const std::shared_ptr<c::BurstLimiter> limiter = std::make_shared<c::BurstLimiter>();
 };
 
 }  // namespace orbitmq_internal
@@ -54,21 +52,24 @@ using orbitmq_internal::ProducerHandle;
 
 constexpr int kSendAttemptsMax = 15;
 
-orbitmq::Millis TimeoutOf(const OrbitMQProducerBase& producer) {
-  return std::clamp(orbitmq::Millis(producer.getSendMsgTimeout()), orbitmq::Millis(1),
-                    orbitmq::client::kTimeoutMax);
+orbitmq::Millis AttemptTimeoutOf(const OrbitMQProducerBase& producer) {
+  return c::TimeoutOfAttempts(producer.getSendMsgTimeout(), 1);
 }
 
-size_t MessageBytesMaxOf(const OrbitMQProducerBase& producer) {
-  return std::clamp<int64_t>(producer.getMaxMessageSize(), 0, orbitmq::limits::kMessageBodyBytesMax);
+orbitmq::Millis TimeoutOf(const OrbitMQProducerBase& producer) {
+  return c::TimeoutOfAttempts(producer.getSendMsgTimeout(), producer.getRetryTimes());
+}
+
+orbitmq::Message MessageFor(const OrbitMQProducerBase& producer, const MQMessage& message) {
+  orbitmq_internal::ThrowIfFailed(c::CheckBodySize(message.getBody(), producer.getMaxMessageSize()));
+  return orbitmq_internal::ToSdk(message);
 }
 
 void StartWith(const OrbitMQProducerBase& producer, ProducerHandle& handle,
                const orbitmq::TransactionChecker& checker) {
   orbitmq_internal::Bridge::Start(producer, handle, [&](orbitmq::ProducerOptions options) {
-    options.send_timeout = TimeoutOf(producer);
+    options.send_timeout = AttemptTimeoutOf(producer);
     options.retries = producer.getRetryTimes() - 1;
-    options.message_bytes_max = MessageBytesMaxOf(producer);
     options.compress_bytes_min = std::max(producer.getCompressMsgBodyOverHowmuch(), 0);
     c::SetCompressLevel(options, producer.getCompressLevel());
     return c::StartAnyProducer(std::move(options), checker);
@@ -156,7 +157,7 @@ class SendCall final {
   }
 
   Result<orbitmq::SendResult> Send(MQMessage& message) {
-    auto result = producer().Send(orbitmq_internal::ToSdk(message), OptionsFor(message));
+    auto result = producer().Send(MessageFor(settings_, message), BlockingOptionsFor(message));
     if (result.ok()) RecordId(message, result->message_id);
     return result;
   }
@@ -164,21 +165,19 @@ class SendCall final {
   Result<orbitmq::SendResult> SendBatch(const std::vector<MQMessage>& batch) {
     if (batch.empty()) orbitmq_internal::ThrowMisuse("the batch is empty; it needs at least one message");
     std::vector<orbitmq::Message> messages;
-    for (const MQMessage& message : batch) messages.push_back(orbitmq_internal::ToSdk(message));
-    return producer().SendBatch(std::move(messages), OptionsFor(batch.front()));
+    for (const MQMessage& message : batch) messages.push_back(MessageFor(settings_, message));
+    return producer().SendBatch(std::move(messages), BlockingOptionsFor(batch.front()));
   }
 
   void SendAsync(const MQMessage& message, SendCallback* callback) {
-    orbitmq::Message converted = orbitmq_internal::ToSdk(message);
-    // The SDK would report an invalid message only to the callback, and there may be none.
-    orbitmq_internal::ThrowIfFailed(
-        orbitmq::client::CheckMessage(converted, {.message_bytes_max = MessageBytesMaxOf(settings_)}));
-    producer().SendAsync(std::move(converted), OptionsFor(message), ToSdkCallback(&handle_, callback));
+    orbitmq_internal::ThrowIfFailed(c::SendPacedAsync(producer(), *handle_.limiter,
+                                                      MessageFor(settings_, message), OptionsFor(message),
+                                                      ToSdkCallback(&handle_, callback)));
   }
 
   void SendOneway(const MQMessage& message) {
-    orbitmq_internal::ThrowIfFailed(
-        producer().SendOneway(orbitmq_internal::ToSdk(message), OptionsFor(message)));
+    orbitmq_internal::ThrowIfFailed(c::SendPacedOneway(producer(), *handle_.limiter,
+                                                       MessageFor(settings_, message), OptionsFor(message)));
   }
 
  private:
@@ -190,6 +189,13 @@ class SendCall final {
     if (queue_)
       options.queue =
           orbitmq::MessageQueue{message.getTopic(), queue_->getBrokerName(), queue_->getQueueId()};
+    return options;
+  }
+
+  // For a chosen queue, rocketmq-client-cpp makes one attempt.
+  orbitmq::SendOptions BlockingOptionsFor(const MQMessage& message) const {
+    orbitmq::SendOptions options = OptionsFor(message);
+    if (queue_) options.timeout = AttemptTimeoutOf(settings_);
     return options;
   }
 
@@ -210,10 +216,7 @@ bool OrbitMQProducerBase::HasSdkClient() const { return handle_->Running().ok();
 
 void OrbitMQProducerBase::shutdown() { orbitmq_internal::ThrowIfFailed(handle_->Stop(c::StopAnyProducer)); }
 
-void OrbitMQProducerBase::setMaxMessageSize(int bytes) {
-  orbitmq_internal::Bridge::CheckFixed(*this, __func__, bytes != message_bytes_max_);
-  message_bytes_max_ = bytes;
-}
+void OrbitMQProducerBase::setMaxMessageSize(int bytes) { message_bytes_max_ = bytes; }
 
 void OrbitMQProducerBase::setRetryTimes(int attempts) {
   if (attempts > 0) attempts_ = std::min(attempts, kSendAttemptsMax);
@@ -320,9 +323,8 @@ TransactionSendResult TransactionMQProducer::sendMessageInTransaction(MQMessage&
     result.setLocalTransactionState(listener->executeLocalTransaction(message, argument));
     return ToSdkState(result.getLocalTransactionState());
   };
-  const Status sent =
-      c::RunTransaction(std::get<orbitmq::TransactionProducer>(*running), orbitmq_internal::ToSdk(message),
-                        {.timeout = TimeoutOf(*this)}, work);
+  const Status sent = c::RunTransaction(std::get<orbitmq::TransactionProducer>(*running),
+                                        MessageFor(*this, message), {.timeout = TimeoutOf(*this)}, work);
   orbitmq_internal::ThrowIfFailed(SendError(sent));
   return result;
 }

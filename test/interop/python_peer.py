@@ -133,11 +133,10 @@ def errors():
     producer.set_session_credentials('access', '', 'ALIYUN')
     fails(lambda: started(producer), exceptions.ProducerStartFailed, 'secret key is missing')
     fails(lambda: producer.send_sync(message('x')), exceptions.ProducerSendSyncFailed, 'not running')
-    fails(lambda: producer.set_name_server_domain('http://example.org'), exceptions.RocketMQException, 'HTTP')
+    fails(lambda: producer.set_timeout(0), exceptions.NullPointerException, 'milliseconds is 0')
     consumer = client.PushConsumer(topic)
     consumer.set_name_server_address(namesrv)
     fails(consumer.start, exceptions.PushConsumerStartFailed, 'no callback')
-    fails(lambda: consumer.set_thread_count(0), exceptions.NullPointerException, 'count is 0')
 
 
 def fork():

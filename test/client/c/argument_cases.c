@@ -190,14 +190,14 @@ void InvalidArguments(void) {
   CHECK_FAILS(SetByteMessageBody(message, "x", -1) == NULL_POINTER, "length is -1");
   CHECK_FAILS(SetMessageProperty(message, "", "x") == NULL_POINTER, "SetMessageProperty");
   CPushConsumer* consumer = CreatePushConsumer("group");
-  CHECK_FAILS(SetPushConsumerThreadCount(consumer, 0) == NULL_POINTER, "1..1000");
-  CHECK_FAILS(SetPushConsumerMessageBatchMaxSize(consumer, -1) == NULL_POINTER, "1..1024");
-  CHECK_FAILS(SetPushConsumerMaxCacheMessageSize(consumer, 0) == NULL_POINTER, "1..65535");
+  CHECK(SetPushConsumerThreadCount(consumer, 0) == OK &&
+        SetPushConsumerMessageBatchMaxSize(consumer, -1) == OK);
+  CHECK(SetPushConsumerMaxCacheMessageSize(consumer, 100000) == OK);
   CHECK_FAILS(SetPushConsumerMaxCacheMessageSizeInMb(consumer, 0) == NULL_POINTER, "mebibytes is 0");
   CHECK_FAILS(SetPushConsumerMessageModel(consumer, (CMessageModel)9) == NULL_POINTER, "model is 9");
   CHECK_FAILS(SetPushConsumerMessageTrace(consumer, (CTraceModel)9) == NULL_POINTER, "trace is 9");
   CHECK_FAILS(SetPushConsumerLogLevel(consumer, (CLogLevel)0) == NULL_POINTER, "level is 0");
-  CHECK_FAILS(SetPushConsumerLogFileNumAndSize(consumer, 1, 0) == NULL_POINTER, "mebibytes is 0");
+  CHECK(SetPushConsumerLogFileNumAndSize(consumer, 3, 104857600) == OK);
   CHECK_FAILS(Subscribe(consumer, "no topic", "*") == NULL_POINTER, "no topic");
   CHECK(SetPushConsumerGroupID(consumer, "other") == OK &&
         strcmp(GetPushConsumerGroupID(consumer), "other") == 0);
@@ -212,8 +212,10 @@ void InvalidArguments(void) {
         SetProducerNameServerAddress(producer, namesrv) == OK);
   CHECK(StartProducer(producer) == OK && StartProducer(producer) == OK);
   CHECK_FAILS(SetProducerGroupName(producer, "other") == NOT_SUPPORT_NOW, "before starting");
+  CHECK_FAILS(SetProducerSessionCredentials(producer, "a", "b", "") == NOT_SUPPORT_NOW, "before starting");
+  CHECK(SetProducerGroupName(producer, "group") == OK && SetProducerCompressLevel(producer, 1) == OK);
   CHECK_FAILS(SendMessageSync(producer, message, &result) == PRODUCER_SEND_SYNC_FAILED, "body");
-  SetMessageBody(message, "x");
+  CHECK(SetProducerMaxMessageSize(producer, 16 << 20) == OK);
   int queue = 4;
   CHECK_FAILS(SendMessageOrderly(producer, message, SelectByArgument, &queue, 1, &result) ==
                   PRODUCER_SEND_ORDERLY_FAILED,
@@ -221,8 +223,8 @@ void InvalidArguments(void) {
   SetMessageProperty(message, "DELAY", "soon");
   CHECK_FAILS(SendMessageOneway(producer, message) == PRODUCER_SEND_ONEWAY_FAILED, "DELAY is 'soon'");
   SetMessageProperty(message, "DELAY", "");
-  SetMessageProperty(message, "REAL_TOPIC", "other");
-  CHECK_FAILS(SendMessageSync(producer, message, &result) == PRODUCER_SEND_SYNC_FAILED, "reserved");
+  SetMessageProperty(message, "TIMER_DEL_UNIQKEY", "other");
+  CHECK_FAILS(SendMessageSync(producer, message, &result) == PRODUCER_SEND_SYNC_FAILED, "recall");
   DestroyProducer(producer);
   DestroyMessage(message);
 }
@@ -243,14 +245,21 @@ static CProducer* NewProducer(const char* group) {
   return producer;
 }
 
+static CTransactionStatus NeverKnows(CProducer* producer, CMessageExt* message, void* argument) {
+  (void)producer, (void)message, (void)argument;
+  return E_UNKNOWN_TRANSACTION;
+}
+
 void FailingStarts(void) {
   CheckStartFails(CreateProducer("group"), "no NameServer address");
-  CheckStartFails(NewProducer("no group"), "no group");
-  CProducer* producer = NewProducer("group");
+  CProducer* producer = CreateTransactionProducer("no group", NeverKnows, NULL);
+  SetProducerNameServerAddress(producer, namesrv);
+  CheckStartFails(producer, "no group");
+  producer = NewProducer("group");
   CHECK(SetProducerSessionCredentials(producer, "access", "", "ALIYUN") == OK);
   CheckStartFails(producer, "secret key is missing");
   producer = CreateProducer("group");
-  CHECK_FAILS(SetProducerNameServerDomain(producer, "http://example.org/nsaddr") == NOT_SUPPORT_NOW, "HTTP");
+  CHECK(SetProducerNameServerDomain(producer, "http://example.org/nsaddr") == OK);
   CheckStartFails(producer, "HTTP");
   producer = NewProducer("group");
   CHECK(SetProducerCompressLevel(producer, 10) == OK);

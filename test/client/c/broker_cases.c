@@ -118,7 +118,7 @@ static void OnSuccess(CSendResult result) {
 }
 
 static void OnFailure(CMQException error) {
-  CHECK(Equal(error.type, "kInvalidArgument") && error.error == -1 && strstr(error.msg, "body"));
+  CHECK(Equal(error.type, "kInvalidArgument") && error.error == -1 && strstr(error.msg, "properties"));
   Add(&failed);
 }
 
@@ -152,7 +152,13 @@ static void Sends(void) {
   CHECK(SendMessageOneway(producer, message) == OK);
   CHECK(SendMessageAsync(producer, message, OnSuccess, OnFailure) == OK);
   CHECK(SendAsync(producer, NewMessage("x"), OnSuccessWithMessage, OnFailureWithMessage, &succeeded) == OK);
-  CHECK(SendAsync(producer, NewMessage(""), OnSuccessWithMessage, OnFailureWithMessage, &failed) == OK);
+  CMessage* invalid = NewMessage("");
+  CHECK_FAILS(SendMessageAsync(producer, invalid, OnSuccess, OnFailure) == PRODUCER_SEND_ASYNC_FAILED,
+              "body");
+  static char long_value[40000];
+  memset(long_value, 'x', sizeof(long_value) - 1);
+  CHECK(SetMessageBody(invalid, "x") == OK && SetMessageProperty(invalid, "long", long_value) == OK);
+  CHECK(SendAsync(producer, invalid, OnSuccessWithMessage, OnFailureWithMessage, &failed) == OK);
 
   SetMessageBody(message, "queue 2");
   int queue = 2;

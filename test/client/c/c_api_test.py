@@ -99,7 +99,8 @@ def tls_settings(work):
 
 
 def without_slave(build, work):
-    pair = servers.Servers('ours', build, None, work, conf=DISK | {'brokerRole': 'SYNC_MASTER'}).start()
+    conf = DISK | {'brokerRole': 'SYNC_MASTER', 'autoCreateTopicEnable': 'false'}
+    pair = servers.Servers('ours', build, None, work, conf=conf).start()
     try:
         Cases(build, pair, work, 'cpp').run_c('without-slave')
     finally:

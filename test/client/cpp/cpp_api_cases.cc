@@ -147,8 +147,8 @@ void Misuse() {
   THROWS(producer.send(none), "empty");
   MQMessage large(topic, "eleven bytes");
   THROWS(producer.send(large, static_cast<SendCallback*>(nullptr)), "body");
-  message.setProperty(MQMessage::PROPERTY_BUYER_ID, "7");
-  THROWS(producer.send(message), "reserved");
+  message.setProperty("TIMER_DEL_UNIQKEY", "7");
+  THROWS(producer.send(message), "recall");
   message.setSysFlag(1);
   THROWS(producer.send(message), "compressed");
 
@@ -168,13 +168,13 @@ void EmptyValuesAndTuning() {
   consumer.setConsumeMessageBatchMaxSize(0);
   consumer.setMaxCacheMsgSizePerQueue(1000000);
   auto producer = Configured<DefaultMQProducer>();
-  producer.setGroupName("");
+  producer.setGroupName("web-1.example:4711");
   producer.setRetryTimes(100);
   producer.setSendMsgTimeout(INT_MAX);
-  producer.setMaxMessageSize(INT_MAX);
+  producer.setMaxMessageSize(1);
   producer.setCompressLevel(-1);
   for (OrbitMQClientBase* client : std::vector<OrbitMQClientBase*>{&producer, &consumer}) {
-    client->setNamesrvAddr(namesrv + ";");
+    client->setNamesrvAddr(namesrv + "," + namesrv + ";");
     client->setNamesrvDomain("");
     client->setInstanceName("");
     client->setSessionCredentials("", "", "");
@@ -186,12 +186,20 @@ void EmptyValuesAndTuning() {
   producer.start();
   consumer.start();
   consumer.setConsumeThreadCount(2);
+  producer.setMaxMessageSize(INT_MAX);
   MQMessage message(topic, "body");
   message.setTags("");
   message.setDelayTimeLevel(-1);
   message.setProperty("colour", "");
-  const std::string id = producer.send(message).getMsgId();
-  REQUIRE(listener.Take().getMsgId() == id);
+  producer.send(message);
+  REQUIRE(listener.Take().getBody() == "body");
+  message.setTags("a||b ");
+  for (const char* name : {"MSG_TYPE", "CORRELATION_ID", "TTL", "BUYER_ID"}) message.setProperty(name, "1");
+  producer.send(message, static_cast<SendCallback*>(nullptr));
+  const MQMessageExt received = listener.Take();
+  REQUIRE(received.getTags() == "a||b " && received.getProperty("BUYER_ID") == "1");
+  message.setDelayTimeLevel(19);
+  producer.send(message);
 }
 
 void RetryAndForward() {
@@ -269,6 +277,24 @@ void Callbacks() {
   producer.send(message, MQMessageQueue(topic, "absent", 0), new SendEvents<AutoDeleteSendCallBack>(failed));
   producer.shutdown();
   REQUIRE(kept == "sent sent " && sent == "sent deleted " && failed == "failed deleted ");
+}
+
+// Nothing listens on port 1, and no send times out, so a send that waited would hang.
+void Outage() {
+  struct : SendCallback, Inbox<std::string> {
+    void onSuccess(SendResult&) override {}
+    void onException(MQException& error) override { Put(error.what()); }
+  } failures;
+  DefaultMQProducer producer(topic);
+  producer.setNamesrvAddr("127.0.0.1:1");
+  producer.setSendMsgTimeout(INT_MAX);
+  producer.setCompressLevel(0);
+  producer.start();
+  MQMessage message(topic, std::string(1 << 20, 'x'));
+  for (int i = 0; i < 20; ++i) producer.sendOneway(message);
+  for (int i = 0; i < 250; ++i) producer.send(message, &failures);
+  failures.Take();  // The memory is bounded.
+  std::_Exit(0);
 }
 
 void Orderly() {
@@ -486,12 +512,16 @@ void RepeatedShutdown() {
   sender.ExpectShutdownWaits();
 }
 
-// The broker replicates synchronously, and has no slave.
+// The broker replicates synchronously, has no slave, and creates no topics.
 void WithoutSlave() {
   MQMessage message(topic, "body");
   THROWS(StartedProducer().send(message),
          "did not replicate the message in time (the message may have been stored)");
   REQUIRE(SendBody("body").getSendStatus() == SEND_SLAVE_NOT_AVAILABLE);
+  auto producer = StartedProducer();
+  producer.setSendMsgTimeout(INT_MAX);
+  message.setTopic("Absent");
+  THROWS(producer.send(message), "does not exist");
 }
 
 // Apache's library has sent each number below 8 to the queue that it selects, on two brokers.
@@ -512,6 +542,7 @@ int RunCase(const Arg_helper& words) {
                                              {"retry-and-forward", RetryAndForward},
                                              {"send-forms", SendForms},
                                              {"callbacks", Callbacks},
+                                             {"outage", Outage},
                                              {"orderly", Orderly},
                                              {"broadcasting", Broadcasting},
                                              {"transactions", Transactions},

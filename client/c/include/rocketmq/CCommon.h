@@ -12,8 +12,8 @@
 //   destroyed.
 // - Functions on a producer or consumer are thread-safe, and may be called from its callbacks. No other call
 //   on an object may be in progress when it is destroyed.
-// - Options must be set before a client starts. Later, a setter returns NOT_SUPPORT_NOW unless stated
-//   otherwise.
+// - An option takes effect at the next start unless stated otherwise. Changing the group, the credentials or
+//   the message model of a running client returns NOT_SUPPORT_NOW.
 // - After fork(), the child cannot use a client that the parent started. It can shut that client down and
 //   start it again, which does not affect the parent.
 #pragma once

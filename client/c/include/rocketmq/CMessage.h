@@ -30,12 +30,12 @@ ROCKETMQ_C_LINKAGE int SetMessageBody(CMessage* message, const char* body);
 // Sets the body to `length` bytes, which may include NUL.
 ROCKETMQ_C_LINKAGE int SetByteMessageBody(CMessage* message, const char* body, int length);
 
-// Sets a property, or removes it if `value` is empty. Of the names that the protocol reserves, only TAGS,
-// KEYS, DELAY, WAIT, TIMER_DELIVER_MS, TIMER_DELAY_MS, TIMER_DELAY_SEC and _SYS_MSG_PRIORITY_ are accepted.
+// Sets a property, or removes it if `value` is empty. A send omits the properties that record an earlier
+// delivery, such as RETRY_TOPIC and UNIQ_KEY, and fails with TIMER_DEL_UNIQKEY.
 ROCKETMQ_C_LINKAGE int SetMessageProperty(CMessage* message, const char* name, const char* value);
 
-// Delays delivery by entry 1 to 18 of the broker's delay table (`1s 5s 10s 30s 1m ... 2h`). 0 or less means
-// no delay.
+// Delays delivery by an entry of the broker's delay table, by default 1 to 18 (`1s 5s 10s 30s 1m ... 2h`). A
+// higher level selects the last entry, and 0 or less means no delay.
 ROCKETMQ_C_LINKAGE int SetDelayTimeLevel(CMessage* message, int level);
 
 // These functions return what was set, or "" if nothing was. The body is followed by a NUL.

@@ -32,14 +32,15 @@ typedef CTransactionStatus (*CLocalTransactionExecutorCallback)(CProducer* produ
 typedef CTransactionStatus (*CLocalTransactionCheckerCallback)(CProducer* producer, CMessageExt* message,
                                                                void* argument);
 
-// Creates a producer. `group` has at most 120 characters from `[A-Za-z0-9_%|-]`.
+// Creates a producer. Unless `group` has 1 to 120 characters from `[A-Za-z0-9_%|-]`, the producer uses the
+// group DEFAULT_CPP_PRODUCER.
 ROCKETMQ_C_LINKAGE CProducer* CreateProducer(const char* group);
 
 // The same as CreateProducer(). Every such producer can send in order.
 ROCKETMQ_C_LINKAGE CProducer* CreateOrderlyProducer(const char* group);
 
-// Creates a producer for SendMessageTransaction(), which is the only send that it supports. `argument` is
-// passed to `checker`, and may be null.
+// Creates a producer for SendMessageTransaction(), which is the only send that it supports. It starts only
+// with a valid `group`. `argument` is passed to `checker`, and may be null.
 ROCKETMQ_C_LINKAGE CProducer* CreateTransactionProducer(const char* group,
                                                         CLocalTransactionCheckerCallback checker,
                                                         void* argument);
@@ -63,8 +64,8 @@ ROCKETMQ_C_LINKAGE const char* ShowProducerVersion(CProducer* producer);
 // all topics and groups.
 ROCKETMQ_C_LINKAGE int SetProducerNameServerAddress(CProducer* producer, const char* addresses);
 
-// Looking up the NameServers over HTTP is not supported. Returns NOT_SUPPORT_NOW unless `url` is empty, and
-// the client then starts only if its NameServers are also set by address.
+// Looking up the NameServers over HTTP is not supported. Unless `url` is empty, the client starts only if its
+// NameServers are also set by address.
 ROCKETMQ_C_LINKAGE int SetProducerNameServerDomain(CProducer* producer, const char* url);
 
 // Signs requests with these keys. If both are empty, the client uses ORBITMQ_ACCESS_KEY and
@@ -86,8 +87,8 @@ ROCKETMQ_C_LINKAGE int SetProducerSslPropertyFile(CProducer* producer, const cha
 // options is set, the client has no log file, and writes warnings and errors to stderr.
 ROCKETMQ_C_LINKAGE int SetProducerLogPath(CProducer* producer, const char* directory);
 
-// Sets how many log files to keep (1 to 1000, default 3), and the size of each (1 to 1048576 MiB, default
-// 100).
+// Sets how many log files to keep (limited to 1 to 1000, default 3), and the size of each in MiB (at least 1,
+// default 100). A size of 1048576 or more is taken as bytes.
 ROCKETMQ_C_LINKAGE int SetProducerLogFileNumAndSize(CProducer* producer, int count, long mebibytes);
 
 // Sets the minimum severity of log lines. The default is E_LOG_LEVEL_INFO.
@@ -102,14 +103,16 @@ ROCKETMQ_C_LINKAGE int SetProducerMessageTrace(CProducer* producer, CTraceModel 
 // Replaces the producer group.
 ROCKETMQ_C_LINKAGE int SetProducerGroupName(CProducer* producer, const char* group);
 
-// Sets the timeout for a send, including retries: 1 ms to 1 day, default 3000 ms. May be called at any time.
+// Sets the timeout of one attempt: at least 1 ms, default 3000 ms. A send gets five times as long unless
+// stated otherwise, but at most 1 day. That total applies immediately.
 ROCKETMQ_C_LINKAGE int SetProducerSendMsgTimeout(CProducer* producer, int milliseconds);
 
 // Sets the zlib level for bodies of 4096 bytes or more: 1 to 9, 0 for no compression, or -1 for the default,
 // 5. StartProducer() checks the range.
 ROCKETMQ_C_LINKAGE int SetProducerCompressLevel(CProducer* producer, int level);
 
-// Sets the maximum size of a body or batch: 1 byte to 15 MiB, default 4 MiB.
+// Sets the maximum size of a body: at least 1 byte, default 4 MiB. No body or batch can exceed 15 MiB.
+// Applies immediately.
 ROCKETMQ_C_LINKAGE int SetProducerMaxMessageSize(CProducer* producer, int bytes);
 
 // Sends a message and waits for the broker. Returns PRODUCER_SEND_SYNC_FAILED on failure; the error text says
@@ -119,8 +122,9 @@ ROCKETMQ_C_LINKAGE int SendMessageSync(CProducer* producer, CMessage* message, C
 // Like SendMessageSync(), for a batch. Its messages are stored consecutively in one queue.
 ROCKETMQ_C_LINKAGE int SendBatchMessage(CProducer* producer, CBatchMessage* batch, CSendResult* result);
 
-// Queues a message for sending without a response. Call ShutdownProducer() before exiting, or queued messages
-// are lost. Returns PRODUCER_SEND_ONEWAY_FAILED on failure.
+// Queues a message for sending without a response. It waits and buffers like SendMessageAsync(). Call
+// ShutdownProducer() before exiting, or queued messages are lost. Returns PRODUCER_SEND_ONEWAY_FAILED on
+// failure.
 ROCKETMQ_C_LINKAGE int SendMessageOneway(CProducer* producer, CMessage* message);
 
 // Like SendMessageOneway(), to the queue that `selector` chooses. `argument` may be null.
@@ -128,21 +132,24 @@ ROCKETMQ_C_LINKAGE int SendMessageOnewayOrderly(CProducer* producer, CMessage* m
                                                 QueueSelectorCallback selector, void* argument);
 
 // Sends a message to the queue that `selector` chooses, and waits for the broker. After a temporary failure,
-// repeats the send up to `retries` times, each with the full timeout; this can store duplicates. Returns
-// PRODUCER_SEND_ORDERLY_FAILED on failure.
+// repeats the send up to `retries` times, each with the timeout of one attempt; this can store duplicates.
+// Returns PRODUCER_SEND_ORDERLY_FAILED on failure.
 ROCKETMQ_C_LINKAGE int SendMessageOrderly(CProducer* producer, CMessage* message,
                                           QueueSelectorCallback selector, void* argument, int retries,
                                           CSendResult* result);
 
 // Sends messages with equal keys to the same queue, and stores the key in the property __SHARDINGKEY. The
 // queue is `std::hash<std::string>` of the key modulo the queue count, as in rocketmq-client-cpp; the Java
-// client and the C++ SDK use a different hash. Returns PRODUCER_SEND_ORDERLY_FAILED on failure.
+// client and the C++ SDK use a different hash. The send gets the time of four attempts. Returns
+// PRODUCER_SEND_ORDERLY_FAILED on failure.
 ROCKETMQ_C_LINKAGE int SendMessageOrderlyByShardingKey(CProducer* producer, CMessage* message,
                                                        const char* key, CSendResult* result);
 
-// Sends a message without waiting for the broker, and blocks only while too many sends are in flight. If it
-// returns OK, exactly one of the callbacks is called. Otherwise it returns PRODUCER_SEND_ASYNC_FAILED and
-// calls neither.
+// Sends a message without waiting for the broker. Waits only while working brokers catch up with 64 MiB of
+// pending sends. In an outage, buffers up to 256 MiB, and then calls `on_failure`.
+//
+// If it returns OK, exactly one of the callbacks is called. Otherwise it returns PRODUCER_SEND_ASYNC_FAILED
+// and calls neither.
 ROCKETMQ_C_LINKAGE int SendMessageAsync(CProducer* producer, CMessage* message,
                                         CSendSuccessCallback on_success, CSendExceptionCallback on_failure);
 

@@ -49,8 +49,8 @@ ROCKETMQ_C_LINKAGE const char* ShowPullConsumerVersion(CPullConsumer* consumer);
 // all topics and groups.
 ROCKETMQ_C_LINKAGE int SetPullConsumerNameServerAddress(CPullConsumer* consumer, const char* addresses);
 
-// Looking up the NameServers over HTTP is not supported. Returns NOT_SUPPORT_NOW unless `url` is empty, and
-// the client then starts only if its NameServers are also set by address.
+// Looking up the NameServers over HTTP is not supported. Unless `url` is empty, the client starts only if its
+// NameServers are also set by address.
 ROCKETMQ_C_LINKAGE int SetPullConsumerNameServerDomain(CPullConsumer* consumer, const char* url);
 
 // Signs requests with these keys. If both are empty, the client uses ORBITMQ_ACCESS_KEY and
@@ -72,8 +72,8 @@ ROCKETMQ_C_LINKAGE int SetPullConsumerSslPropertyFile(CPullConsumer* consumer, c
 // options is set, the client has no log file, and writes warnings and errors to stderr.
 ROCKETMQ_C_LINKAGE int SetPullConsumerLogPath(CPullConsumer* consumer, const char* directory);
 
-// Sets how many log files to keep (1 to 1000, default 3), and the size of each (1 to 1048576 MiB, default
-// 100).
+// Sets how many log files to keep (limited to 1 to 1000, default 3), and the size of each in MiB (at least 1,
+// default 100). A size of 1048576 or more is taken as bytes.
 ROCKETMQ_C_LINKAGE int SetPullConsumerLogFileNumAndSize(CPullConsumer* consumer, int count, long mebibytes);
 
 // Sets the minimum severity of log lines. The default is E_LOG_LEVEL_INFO.

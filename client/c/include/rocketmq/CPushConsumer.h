@@ -60,8 +60,8 @@ ROCKETMQ_C_LINKAGE const char* ShowPushConsumerVersion(CPushConsumer* consumer);
 // all topics and groups.
 ROCKETMQ_C_LINKAGE int SetPushConsumerNameServerAddress(CPushConsumer* consumer, const char* addresses);
 
-// Looking up the NameServers over HTTP is not supported. Returns NOT_SUPPORT_NOW unless `url` is empty, and
-// the client then starts only if its NameServers are also set by address.
+// Looking up the NameServers over HTTP is not supported. Unless `url` is empty, the client starts only if its
+// NameServers are also set by address.
 ROCKETMQ_C_LINKAGE int SetPushConsumerNameServerDomain(CPushConsumer* consumer, const char* url);
 
 // Signs requests with these keys. If both are empty, the client uses ORBITMQ_ACCESS_KEY and
@@ -83,8 +83,8 @@ ROCKETMQ_C_LINKAGE int SetPushConsumerSslPropertyFile(CPushConsumer* consumer, c
 // options is set, the client has no log file, and writes warnings and errors to stderr.
 ROCKETMQ_C_LINKAGE int SetPushConsumerLogPath(CPushConsumer* consumer, const char* directory);
 
-// Sets how many log files to keep (1 to 1000, default 3), and the size of each (1 to 1048576 MiB, default
-// 100).
+// Sets how many log files to keep (limited to 1 to 1000, default 3), and the size of each in MiB (at least 1,
+// default 100). A size of 1048576 or more is taken as bytes.
 ROCKETMQ_C_LINKAGE int SetPushConsumerLogFileNumAndSize(CPushConsumer* consumer, int count, long mebibytes);
 
 // Sets the minimum severity of log lines. The default is E_LOG_LEVEL_INFO.
@@ -107,6 +107,8 @@ ROCKETMQ_C_LINKAGE const char* GetPushConsumerGroupID(CPushConsumer* consumer);
 // rocketmq-client-cpp saved there.
 ROCKETMQ_C_LINKAGE int SetPushConsumerMessageModel(CPushConsumer* consumer, CMessageModel model);
 
+// This setter and the next two ignore a count below 1, and reduce one above the range.
+//
 // Sets the maximum number of concurrent callbacks: 1 to 1000. The default is the number of CPUs.
 ROCKETMQ_C_LINKAGE int SetPushConsumerThreadCount(CPushConsumer* consumer, int count);
 

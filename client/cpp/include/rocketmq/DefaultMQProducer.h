@@ -30,15 +30,16 @@ class ROCKETMQ_CLASS DefaultMQProducer : public OrbitMQProducerBase {
   ROCKETMQ_ABI virtual SendResult send(std::vector<MQMessage>& batch, const MQMessageQueue& queue);
   ROCKETMQ_ABI virtual SendResult send(MQMessage& message, MessageQueueSelector* selector, void* argument);
 
-  // These sends copy the message and report to `callback`, which may be null. They block only while too many
-  // sends are in flight, or to fetch the queues for a selector. Inside a send callback, a send that exceeds
-  // the limit fails instead of blocking.
+  // These sends copy the message and report to `callback`, which may be null. They wait only to fetch the
+  // queues for a selector, and while working brokers catch up with 64 MiB of pending sends. In an outage,
+  // they buffer up to 256 MiB, and then fail.
   ROCKETMQ_ABI virtual void send(MQMessage& message, SendCallback* callback, bool active_broker = false);
   ROCKETMQ_ABI virtual void send(MQMessage& message, const MQMessageQueue& queue, SendCallback* callback);
   ROCKETMQ_ABI virtual void send(MQMessage& message, MessageQueueSelector* selector, void* argument,
                                  SendCallback* callback);
 
-  // These sends request no response, so the message can be lost without an error.
+  // These sends request no response, so the message can be lost without an error. They wait and buffer
+  // like the asynchronous sends.
   ROCKETMQ_ABI virtual void sendOneway(MQMessage& message, bool active_broker = false);
   ROCKETMQ_ABI virtual void sendOneway(MQMessage& message, const MQMessageQueue& queue);
   ROCKETMQ_ABI virtual void sendOneway(MQMessage& message, MessageQueueSelector* selector, void* argument);

@@ -37,7 +37,8 @@ class ROCKETMQ_CLASS OrbitMQClientBase {
   // Returns the name and version of the library.
   ROCKETMQ_ABI virtual std::string version();
 
-  // The group: at most 120 characters from `[A-Za-z0-9_%|-]`. Only a DefaultMQProducer needs none. Fixed.
+  // The group: at most 120 characters from `[A-Za-z0-9_%|-]`. A DefaultMQProducer accepts any name, and
+  // uses DEFAULT_CPP_PRODUCER instead of an invalid one. Fixed.
   ROCKETMQ_ABI const std::string& getGroupName() const { return group_; }
   ROCKETMQ_ABI void setGroupName(const std::string& group);
 

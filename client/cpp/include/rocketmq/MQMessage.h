@@ -42,7 +42,7 @@ class ROCKETMQ_CLASS MQMessage {
   ROCKETMQ_ABI void setBody(const std::string& body) { body_ = body; }
   ROCKETMQ_ABI void setBody(const char* body, int size) { body_.assign(body, static_cast<size_t>(size)); }
 
-  // One optional tag, without `||` or surrounding whitespace.
+  // One optional tag. If it has `||` or surrounding whitespace, only a subscription to `*` receives it.
   ROCKETMQ_ABI const std::string& getTags() const { return getProperty("TAGS"); }
   ROCKETMQ_ABI void setTags(const std::string& tag) { setProperty("TAGS", tag); }
 
@@ -51,7 +51,7 @@ class ROCKETMQ_CLASS MQMessage {
   ROCKETMQ_ABI void setKeys(const std::string& keys) { setProperty("KEYS", keys); }
   ROCKETMQ_ABI void setKeys(const std::vector<std::string>& keys);
 
-  // An entry of the broker's delay table, from 1 to 18, or 0 for no delay. A negative level acts as 0.
+  // An entry of the broker's delay table, from 1. A higher level selects the last entry, and 0 or less none.
   ROCKETMQ_ABI int getDelayTimeLevel() const;
   ROCKETMQ_ABI void setDelayTimeLevel(int level) { setProperty("DELAY", std::to_string(level)); }
 

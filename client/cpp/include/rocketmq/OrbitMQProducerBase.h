@@ -18,11 +18,12 @@ class ROCKETMQ_CLASS OrbitMQProducerBase : public OrbitMQClientBase {
   // producer. A repeated call waits too. It can be started again.
   ROCKETMQ_ABI virtual void shutdown();
 
-  // The timeout of a send including its retries, limited to between 1 ms and 1 day. Applies immediately.
+  // The timeout of one attempt, limited to between 1 ms and 1 day. A blocking send with a queue or selector
+  // gets this long, and every other send getRetryTimes() times as long. These totals apply immediately.
   ROCKETMQ_ABI int getSendMsgTimeout() const { return timeout_ms_; }
   ROCKETMQ_ABI void setSendMsgTimeout(int milliseconds) { timeout_ms_ = milliseconds; }
 
-  // The maximum size of a body or batch. Values above 15 MiB mean 15 MiB. Fixed.
+  // The maximum size of a body. No body or batch can exceed 15 MiB. Applies immediately.
   ROCKETMQ_ABI int getMaxMessageSize() const { return message_bytes_max_; }
   ROCKETMQ_ABI void setMaxMessageSize(int bytes);
 
