@@ -40,6 +40,12 @@ else()
   set(ORBITMQ_PC_ARCHIVE "-l:")
 endif()
 
+# In a subproject, BUILD_SHARED_LIBS selects the libraries that OrbitMQ::client and OrbitMQ::rocketmq name.
+set(ORBITMQ_LINK_STATICALLY OFF)
+if(NOT PROJECT_IS_TOP_LEVEL AND NOT BUILD_SHARED_LIBS AND NOT ORBITMQ_SANITIZE)
+  set(ORBITMQ_LINK_STATICALLY ON)
+endif()
+
 # Sets the link options of a shared library that contains the SDK. `symbols` is its version script. macOS has
 # none, and instead binds each import to the library that it was linked against.
 function(orbitmq_link_shared target symbols)
@@ -53,9 +59,9 @@ function(orbitmq_link_shared target symbols)
 endfunction()
 
 # orbitmq_sdk(MODULES common remoting client)
-# Builds the shared library liborbitmq (target orbitmq, alias OrbitMQ::client) from the objects of these
-# modules, which must already be declared. Third-party libraries are linked privately, so SDK users never need
-# their headers.
+# Builds liborbitmq (targets orbitmq and orbitmq_static) from the objects of these modules, which must already
+# be declared, and defines OrbitMQ::client. Third-party libraries are linked privately, so SDK users never
+# need their headers.
 function(orbitmq_sdk)
   cmake_parse_arguments(S "" "" "MODULES" ${ARGN})
   set(objects)
@@ -70,7 +76,6 @@ function(orbitmq_sdk)
   list(REMOVE_DUPLICATES libraries)
 
   add_library(orbitmq SHARED ${objects})
-  add_library(OrbitMQ::client ALIAS orbitmq)
   target_compile_features(orbitmq PUBLIC cxx_std_20)
   target_compile_definitions(orbitmq INTERFACE ${ORBITMQ_ABI_DEFINITIONS})
   target_include_directories(orbitmq PUBLIC
@@ -87,14 +92,29 @@ function(orbitmq_sdk)
     LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
   if(PROJECT_IS_TOP_LEVEL)
     add_dependencies(sdk orbitmq)
+  elseif(NOT ORBITMQ_INSTALL)
+    set_target_properties(orbitmq PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
+
+  set(archive "${PROJECT_BINARY_DIR}/lib/liborbitmq.a")
+  orbitmq_static_library(orbitmq_static "${archive}" "${PROJECT_SOURCE_DIR}/cmake/orbitmq.symbols"
+    MODULES ${S_MODULES})
+  if(ORBITMQ_LINK_STATICALLY)
+    orbitmq_import_static_library(OrbitMQ::client orbitmq_static "${archive}" ${libraries} Threads::Threads)
+    target_compile_features(OrbitMQ::client INTERFACE cxx_std_20)
+    target_compile_definitions(OrbitMQ::client INTERFACE ${ORBITMQ_ABI_DEFINITIONS})
+    target_include_directories(OrbitMQ::client INTERFACE
+      "${PROJECT_SOURCE_DIR}/common/include" "${PROJECT_SOURCE_DIR}/client/include")
+  else()
+    add_library(OrbitMQ::client ALIAS orbitmq)
   endif()
   if(ORBITMQ_INSTALL)
-    orbitmq_install_sdk(${objects})
+    orbitmq_install_sdk("${archive}")
   endif()
 endfunction()
 
-# orbitmq_install_sdk(OBJECT...): adds the static library (orbitmq_static) and the SDK's install rules.
-function(orbitmq_install_sdk)
+# Adds the SDK's install rules. `archive` is the static library.
+function(orbitmq_install_sdk archive)
   if(NOT PROJECT_IS_TOP_LEVEL)
     # The parent's directory may hold its own LICENSE.
     set(CMAKE_INSTALL_DOCDIR "${CMAKE_INSTALL_DATAROOTDIR}/doc/OrbitMQ")
@@ -105,7 +125,12 @@ function(orbitmq_install_sdk)
   orbitmq_installed(client "$<TARGET_FILE:orbitmq>")
   # Sanitizer-instrumented objects cannot be linked into an uninstrumented application.
   if(NOT ORBITMQ_SANITIZE)
-    orbitmq_static_library(${ARGN})
+    set_target_properties(orbitmq_static PROPERTIES EXCLUDE_FROM_ALL OFF)
+    if(PROJECT_IS_TOP_LEVEL)
+      add_dependencies(sdk orbitmq_static)
+    endif()
+    install(FILES "${archive}" DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT dev OPTIONAL)
+    orbitmq_installed(dev "${archive}")
   endif()
   foreach(folder IN ITEMS common client)
     install(DIRECTORY "${PROJECT_SOURCE_DIR}/${folder}/include/orbitmq"
@@ -139,34 +164,42 @@ function(orbitmq_install_sdk)
   endforeach()
 endfunction()
 
-# Sets `result` to the command that builds the static `library` from the objects in the remaining arguments.
-# `symbols` is the version script of the shared library.
-function(orbitmq_archive_command result library symbols)
+# orbitmq_static_library(TARGET FILE SYMBOLS MODULES module... [BUNDLED library...])
+# Adds a target that builds the static library FILE from the objects of these modules, so nothing is compiled
+# twice. SYMBOLS is the version script of the shared library.
+function(orbitmq_static_library target library symbols)
+  cmake_parse_arguments(S "" "" "MODULES;BUNDLED" ${ARGN})
   separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")  # The flags may select the architecture.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     list(APPEND flags -flinker-output=nolto-rel)  # Emit machine code even from LTO objects.
   endif()
-  string(JOIN "$<SEMICOLON>" objects ${ARGN})
+  list(TRANSFORM S_MODULES PREPEND orbitmq_)
+  list(TRANSFORM S_MODULES REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE objects)
+  string(JOIN "$<SEMICOLON>" objects ${objects})
+  string(JOIN "$<SEMICOLON>" bundled ${S_BUNDLED})
   string(JOIN "$<SEMICOLON>" link "${CMAKE_CXX_COMPILER}" ${flags})
-  set(${result} "${CMAKE_COMMAND}" "-DOUTPUT=${library}" "-DOBJECTS=${objects}" "-DSYMBOLS=${symbols}"
-    "-DSTRIP=$<CONFIG:Release,MinSizeRel>" "-DLINK=${link}" "-DNM=${CMAKE_NM}" "-DOBJCOPY=${CMAKE_OBJCOPY}"
-    "-DAR=${CMAKE_AR}" "-DMACH_O=${APPLE}" -P "${PROJECT_SOURCE_DIR}/cmake/static_library.cmake"
-    PARENT_SCOPE)
+  set(script "${PROJECT_SOURCE_DIR}/cmake/static_library.cmake")
+  cmake_path(GET library FILENAME name)
+  file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
+  # It depends on the modules because Make has no rules for individual objects in other directories.
+  add_custom_command(OUTPUT "${library}"
+    COMMAND "${CMAKE_COMMAND}" "-DOUTPUT=${library}" "-DOBJECTS=${objects}" "-DBUNDLED=${bundled}"
+      "-DSYMBOLS=${symbols}" "-DSTRIP=$<CONFIG:Release,MinSizeRel>" "-DLINK=${link}" "-DNM=${CMAKE_NM}"
+      "-DOBJCOPY=${CMAKE_OBJCOPY}" "-DAR=${CMAKE_AR}" "-DMACH_O=${APPLE}" -P "${script}"
+    DEPENDS ${S_MODULES} ${S_BUNDLED} "${script}" "${symbols}"
+    COMMENT "Building the static library ${name}" VERBATIM)
+  add_custom_target(${target} DEPENDS "${library}")
 endfunction()
 
-# Builds liborbitmq.a from the shared library's objects, so nothing is compiled twice. It depends on the
-# shared library because Make has no rules for individual objects in other directories.
-function(orbitmq_static_library)
-  set(library "${PROJECT_BINARY_DIR}/lib/liborbitmq.a")
-  set(script "${PROJECT_SOURCE_DIR}/cmake/static_library.cmake")
-  set(symbols "${PROJECT_SOURCE_DIR}/cmake/orbitmq.symbols")
-  orbitmq_archive_command(command "${library}" "${symbols}" ${ARGN})
-  add_custom_command(OUTPUT "${library}" COMMAND ${command}
-    DEPENDS orbitmq "${script}" "${symbols}" COMMENT "Building the static library liborbitmq.a" VERBATIM)
-  add_custom_target(orbitmq_static ALL DEPENDS "${library}")
-  if(PROJECT_IS_TOP_LEVEL)
-    add_dependencies(sdk orbitmq_static)
-  endif()
-  install(FILES "${library}" DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT dev OPTIONAL)
-  orbitmq_installed(dev "${library}")
+# orbitmq_import_static_library(NAME TARGET FILE LIBRARY...): defines NAME for a parent project. It links the
+# FILE that TARGET builds, and these libraries.
+function(orbitmq_import_static_library name target library)
+  add_library(${name} STATIC IMPORTED GLOBAL)
+  add_dependencies(${name} ${target})
+  list(TRANSFORM ARGN REPLACE ".+" "$<LINK_ONLY:\\0>")
+  set_target_properties(${name} PROPERTIES
+    IMPORTED_LOCATION "${library}"
+    IMPORTED_LINK_INTERFACE_LANGUAGES CXX
+    INTERFACE_LINK_OPTIONS "${ORBITMQ_NO_UNLOAD}"
+    INTERFACE_LINK_LIBRARIES "${ARGN}")
 endfunction()

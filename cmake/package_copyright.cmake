@@ -3,6 +3,7 @@
 # compiled into it.
 set(compiled_into_server libprotozero-dev)
 set(compiled_into_tools libjs-chart.js)
+set(compiled_into_rocketmq libssl-dev libevent-dev liblz4-dev libzstd-dev libdeflate-dev)
 foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   string(TOUPPER "${component}" key)
   set(text "OrbitMQ is licensed under the Apache License 2.0; see /usr/share/common-licenses/Apache-2.0.\n")

@@ -16,7 +16,7 @@ if(TARGET orbitmq)
   orbitmq_script_test(NAME install_without_tests LABEL install PARALLEL
     COMMAND "${BASH_PROGRAM}" "${CMAKE_CURRENT_SOURCE_DIR}/without_tests.sh" "${PROJECT_BINARY_DIR}")
 
-  orbitmq_script_test(NAME install_subproject LABEL install PARALLEL TARGETS sdk
+  orbitmq_script_test(NAME install_subproject LABEL install PARALLEL TARGETS sdk rocketmq
     COMMAND "${BASH_PROGRAM}" "${CMAKE_CURRENT_SOURCE_DIR}/subproject.sh" "${PROJECT_BINARY_DIR}"
       "$<CONFIG>" "${PROJECT_VERSION}")
 

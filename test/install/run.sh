@@ -125,6 +125,28 @@ rocketmq_example() {
   LD_LIBRARY_PATH=$path example "$name" "$3"
 }
 
+# rocketmq_archive_with SOURCE FLAG...: builds `linked` with the link line for Apache's static library.
+rocketmq_archive_with() {
+  "$cxx" -std=c++11 -I"$scratch/rocketmq/include" "$source/$1" -o "$scratch/linked" \
+    "$rocketmq_libdir/librocketmq.a" "${@:2}" -lpthread -lz -ldl -lrt
+}
+
+rocketmq_archive_runs() {
+  rocketmq_archive_with "$@" && "$scratch/linked" "$namesrv"
+}
+
+rocketmq_exports_are_equal() {
+  diff <(symbols -D "$rocketmq_libdir/librocketmq.so") <(symbols -g "$rocketmq_libdir/librocketmq.a")
+}
+
+rocketmq_builds_with_cmake() {
+  local tree=$scratch/rocketmq-consumer
+  cmake -G Ninja -S "$source/test/install/consumer/rocketmq" -B "$tree" -DCMAKE_CXX_COMPILER="$cxx" \
+    -DCMAKE_PREFIX_PATH="$scratch/rocketmq" && cmake --build "$tree" || return 1
+  ! ldd "$tree/with_rocketmq_static" | grep -E 'librocketmq|libssl' || return 1
+  "$tree/with_rocketmq" "$namesrv" && "$tree/with_rocketmq_static" "$namesrv"
+}
+
 rocketmq_headers_are_cpp11() {
   local header
   for header in "$scratch"/rocketmq/include/rocketmq/*.h; do
@@ -307,6 +329,14 @@ for package in rocketmq rocketmq-static; do
   check "example: cpp11_api, $package" rocketmq_example cpp11_api.cpp "$package" \
     'received: hello from C\+\+11' "$cxx" -std=c++11
 done
+check "librocketmq: find_package" rocketmq_builds_with_cmake
+check "librocketmq.a exports only what the shared library does" rocketmq_exports_are_equal
+check "librocketmq.a with an existing link line" rocketmq_archive_runs example/cpp11_api.cpp
+check "librocketmq.a in a plugin" rocketmq_archive_with example/cpp11_api.cpp -shared -fPIC -Wl,-z,defs
+check "librocketmq.a beside the application's shared OpenSSL and libevent" \
+  "$scratch/rocketmq-consumer/own_libraries" "$namesrv"
+check "librocketmq.a beside the application's static OpenSSL and libevent" rocketmq_archive_runs \
+  test/install/consumer/rocketmq/own_libraries.cc -Wl,-Bstatic -levent -lssl -lcrypto -Wl,-Bdynamic -lzstd
 for binding in now lazy; do
   check "librocketmq rejects a binary built for Apache's, -z $binding" old_binary_is_rejected "$binding"
 done

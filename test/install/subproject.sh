@@ -32,7 +32,7 @@ builds_only_the_sdk() {
   ninja -C "$scratch/$1" -t commands all | sort >"$scratch/commands" || return 1
   ninja -C "$scratch/$1" -t commands app | sort | diff - "$scratch/commands" || return 1
   grep -q "$source/client/producer/producer.cc" "$scratch/commands" || return 1
-  ! grep -E "$source/(broker|store|namesrv|tools|client/testing)/" "$scratch/commands"
+  ! grep -E "$source/(broker|store|namesrv|tools|client/(c|cpp|testing))/" "$scratch/commands"
 }
 
 # The parent has no build type, launcher or linker, and the SDK's warning flags are private.
@@ -59,7 +59,7 @@ rejects_servers() {
 # compiler_commands TREE: the commands for the SDK, with BUILD_DIR's paths. A parent project chooses its own
 # hardening, so those flags are left out.
 compiler_commands() {
-  grep '"command":' "$1/compile_commands.json" | grep -v /parent/app.cc |
+  grep '"command":' "$1/compile_commands.json" | grep -v /install/parent/ |
     sed "s|$1/orbitmq/|$build/|g; s| -o orbitmq/| -o |" |
     sed -E 's/ -fstack-[a-z-]+| -[UD]_FORTIFY_SOURCE(=2)?//g' | sort
 }
@@ -80,8 +80,12 @@ END
   ! compiler_commands "$build" | comm -13 - "$scratch/commands" | grep .
 }
 
-application_runs() {
-  cmake --build "$scratch/built" && [ "$("$scratch/built/app")" = "$version" ]
+# applications_run SHARED COUNT: with this BUILD_SHARED_LIBS, the applications load COUNT of our libraries.
+applications_run() {
+  local tree=$scratch/built
+  configure built "-DBUILD_SHARED_LIBS=$1" && cmake --build "$tree" --target all legacy_app || return 1
+  [ "$("$tree/app")" = "$version" ] && "$tree/legacy_app" || return 1
+  [ "$(ldd "$tree/app" "$tree/legacy_app" | grep -cE 'lib(orbit|rocket)mq')" -eq "$2" ]
 }
 
 installs_on_request() {
@@ -100,6 +104,7 @@ for mechanism in add_subdirectory FetchContent; do
 done
 check "a subproject cannot build the servers" rejects_servers
 check "a subproject compiles the SDK like the main build" compiles_like_the_main_build
-check "the parent's application links and runs" application_runs
+check "the parent's applications link statically and run" applications_run OFF 0
+check "BUILD_SHARED_LIBS selects the shared libraries" applications_run ON 2
 check "ORBITMQ_INSTALL installs the SDK with the parent" installs_on_request
 finish

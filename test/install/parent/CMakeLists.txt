@@ -6,7 +6,7 @@ project(Parent LANGUAGES CXX)  # No version, so that CMake would adopt that of a
 include(FetchContent)
 
 # Names that a parent may well use.
-foreach(name IN ITEMS sdk server tools client common)
+foreach(name IN ITEMS sdk server tools client common rocketmq)
   add_custom_target(${name})
 endforeach()
 set(LZ4_LIBRARIES parents_own CACHE STRING "")
@@ -57,4 +57,6 @@ check_targets("${SOURCE}")
 
 add_executable(app app.cc)
 target_link_libraries(app PRIVATE OrbitMQ::client)
+add_executable(legacy_app EXCLUDE_FROM_ALL legacy_app.cc)
+target_link_libraries(legacy_app PRIVATE OrbitMQ::rocketmq)
 install(FILES app.cc DESTINATION share)

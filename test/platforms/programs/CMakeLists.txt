@@ -11,15 +11,14 @@ target_link_libraries(application_shared PRIVATE OrbitMQ::client Threads::Thread
 add_executable(application_static application.cc)
 target_link_libraries(application_static PRIVATE OrbitMQ::client_static)
 
-include_directories("${SDK_PREFIX}/include")
-set(librocketmq "${SDK_PREFIX}/lib/librocketmq${CMAKE_SHARED_LIBRARY_SUFFIX}")
+set(rocketmq_DIR "${SDK_PREFIX}/lib/cmake/rocketmq")
+find_package(rocketmq CONFIG REQUIRED COMPONENTS static)
 add_executable(rocketmq_shared "${root}/example/c_api.c")
-target_link_libraries(rocketmq_shared PRIVATE "${librocketmq}" Threads::Threads)
+target_link_libraries(rocketmq_shared PRIVATE OrbitMQ::rocketmq Threads::Threads)
 add_executable(cpp11_shared "${root}/example/cpp11_api.cpp")
-target_link_libraries(cpp11_shared PRIVATE "${librocketmq}" Threads::Threads)
+target_link_libraries(cpp11_shared PRIVATE OrbitMQ::rocketmq Threads::Threads)
 add_executable(cpp11_static "${root}/example/cpp11_api.cpp")
-get_target_property(dependencies OrbitMQ::client_static INTERFACE_LINK_LIBRARIES)
-target_link_libraries(cpp11_static PRIVATE "${SDK_PREFIX}/lib/librocketmq.a" ${dependencies} ${CMAKE_DL_LIBS})
+target_link_libraries(cpp11_static PRIVATE OrbitMQ::rocketmq_static)
 set_target_properties(cpp11_shared cpp11_static PROPERTIES CXX_STANDARD 11)
 
 # The unit tests of the code that has a portable variant, linked with the modules in the build tree SDK_TREE.
@@ -36,7 +35,8 @@ if(SDK_TREE)
   target_compile_features(unit_tests PRIVATE cxx_std_20)
   target_compile_definitions(unit_tests PRIVATE
     $<TARGET_PROPERTY:OrbitMQ::client,INTERFACE_COMPILE_DEFINITIONS>)
-  target_include_directories(unit_tests PRIVATE "${root}" "${root}/common/include" "${googletest}")
+  target_include_directories(unit_tests PRIVATE "${root}" "${root}/common/include" "${SDK_PREFIX}/include"
+    "${googletest}")
   target_link_libraries(unit_tests PRIVATE "${SDK_TREE}/remoting/liborbitmq_remoting.a"
     "${SDK_TREE}/remoting/protocol/liborbitmq_protocol.a" "${SDK_TREE}/common/liborbitmq_common.a"
     PkgConfig::ORBITMQ_NEEDS)
