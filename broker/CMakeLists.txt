@@ -148,6 +148,7 @@ orbitmq_module(NAME broker
     requests/queue_reads.cc
     requests/reply_handler.cc
     requests/retry_router.cc
+    requests/send_drain.cc
     requests/send_handler.cc
     requests/send_positions.cc
     routing/route_publisher.cc

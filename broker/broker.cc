@@ -537,6 +537,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
   while (replica_->role.changing() && time_left() > kUnregisterTimeout) {
     (void)co_await SleepUntil(loop(), clock.Monotonic() + kRoleChangePollInterval);
   }
+  (void)co_await dispatcher_->sends().AwaitResponses(loop(), time_left());
   if (grpc_ != nullptr) (void)co_await grpc_->AwaitReceives(loop(), clock.Monotonic() + time_left() / 4);
   replica_->Stop();
   (void)co_await Await<Done>([&](auto done) {
@@ -549,6 +550,8 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
     ha_->BeginStop(std::min<Duration>(kSlaveCatchUpTimeout, time_left() / 3), std::move(done));
   });
   replica_->policy->LeaveReplicaGroup();
+  // Only now, so that this wait does not delay a failover.
+  (void)co_await dispatcher_->sends().AwaitPause(loop(), time_left());
 
   // The store gets three quarters of the remaining time; the later steps take milliseconds.
   const Result<Done> closed = co_await Await<Done>(

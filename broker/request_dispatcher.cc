@@ -65,8 +65,10 @@ void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net:
                        ? "this broker is isolated from its replica group; use another broker"
                        : "this broker has not reached the controllers since it started; use another broker"});
   }
-  if (StoresMessages(row.rule) && replica_.role.stopping()) {
-    return Reject(row, request, {proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down"});
+  if (StoresMessages(row.rule)) {
+    sends_.Track(request);
+    if (replica_.role.stopping())
+      return Reject(row, request, {proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down"});
   }
   if (quotas_->has_quotas() && !AdmitWithinQuotas(quotas_, row.request, request)) return;
   if (IsForControllers(row)) return row.run(handlers_, std::move(request));

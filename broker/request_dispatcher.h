@@ -7,6 +7,7 @@
 #include "broker/failover/replica_context.h"
 #include "broker/handler_table.h"
 #include "broker/quota/quota_ledger.h"
+#include "broker/requests/send_drain.h"
 
 namespace orbitmq::broker {
 
@@ -23,10 +24,12 @@ class RequestDispatcher final {
         replica_(replica),
         role_view_(replica.role.role_view()),
         ack_gate_(ack_gate),
-        quotas_(std::move(quotas)) {}
+        quotas_(std::move(quotas)),
+        sends_(replica.deps.env.clock()) {}
 
   // Called on `executor`, which the row selects; null means the connection's io executor.
   void Dispatch(const HandlerRow& row, Executor* executor, net::ServerRequest request);
+  const SendDrain& sends() const { return sends_; }
 
  private:
   bool IsServedWhileIsolated(const HandlerRow& row, const net::Principal* sender) const;
@@ -40,6 +43,7 @@ class RequestDispatcher final {
   const RoleView& role_view_;
   AckGate* const ack_gate_;
   const std::shared_ptr<QuotaLedger> quotas_;
+  SendDrain sends_;
 };
 
 }  // namespace orbitmq::broker

@@ -72,7 +72,16 @@ Holder ServerRequest::administrative_holder() const {
   return sender == nullptr || sender->is_super_user() ? kPrivileged : Holder{.user = sender->user()};
 }
 
-void ServerRequest::OnReply(UniqueFunction<void(int32_t)> observer) { rep_->on_reply = std::move(observer); }
+void ServerRequest::OnReply(UniqueFunction<void(int32_t)> observer) {
+  if (rep_->on_reply) {
+    observer = [first = std::move(rep_->on_reply), second = std::move(observer)](int32_t code) mutable {
+      first(code);
+      second(code);
+    };
+  }
+  rep_->on_reply = std::move(observer);
+}
+
 void ServerRequest::Retain() { rep_->Retain(); }
 void ServerRequest::ReleaseFrame() { rep_->ReleaseFrame(); }
 

@@ -32,6 +32,7 @@ orbitmq_test(NAME broker_test
     requests/queue_reads_test.cc
     requests/reply_handler_test.cc
     requests/retry_delay_test.cc
+    requests/send_drain_test.cc
     requests/send_handler_test.cc
     routing/registration_test.cc
     service/services_model_test.cc
