@@ -63,7 +63,7 @@ using ConsumeTaskPtr = std::shared_ptr<ConsumeTask>;
 
 // Messages from one queue, split into listener calls. Threads claim the calls without locking.
 //
-// Threads: Claim is thread-safe; call everything else before the batch is submitted to the pool.
+// Threads: Claim and ClaimRest are thread-safe; call everything else before the batch is submitted.
 class ConsumeBatch final {
  public:
   ConsumeBatch(ConsumeSource source, std::vector<ReceivedMessage> messages, size_t messages_per_call)
@@ -90,6 +90,11 @@ class ConsumeBatch final {
     if (next_.load(std::memory_order_relaxed) >= claim_count()) return nullptr;
     const size_t claimed = next_.fetch_add(1, std::memory_order_relaxed);
     return claimed < claim_count() ? &tasks_[claimed] : nullptr;
+  }
+  // Claims all unclaimed calls atomically, so that no call after them can start.
+  std::span<ConsumeTask> ClaimRest() {
+    const size_t first = std::min(next_.exchange(claim_count(), std::memory_order_relaxed), claim_count());
+    return tasks().subspan(first, claim_count() - first);
   }
 
  private:

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <atomic>
 #include <deque>
+#include <list>
+#include <map>
 #include <utility>
 
 #include "client/message/received_rep.h"
@@ -24,6 +26,9 @@ constexpr Duration kQueueDelayMax = std::chrono::milliseconds(1);
 constexpr Duration kFastCallMax = std::chrono::microseconds(100);
 // An ordered run ends after this long, so that other queues get the thread.
 constexpr Duration kOrderedRunTimeMax = std::chrono::milliseconds(10);
+// A thread moves on to the next queue once its calls for one batch have taken this long. Until then, it
+// needs no lock.
+constexpr Duration kTurnTime = std::chrono::milliseconds(1);
 // Each new call has a weight of 1 / kAverageWindow in the moving average of call durations.
 constexpr int kAverageWindow = 8;
 // Delay before work that the application's executor dropped or rejected is resubmitted.
@@ -46,6 +51,7 @@ struct ConsumePool::Worker {
   // The worker writes these members under State::mutex and may read them without it.
   bool busy = false;      // Calling the listener, or about to.
   ConsumeBatchPtr batch;  // The batch from which the worker claims tasks.
+  Duration turn_time{0};  // Time spent on `batch` in this turn. Only the worker uses it.
   // The task whose listener call is running, or null. Dereference only with State::mutex held.
   std::atomic<const ConsumeTask*> running_task{nullptr};
   // Null on the application's executor. Destroyed before the other members.
@@ -75,8 +81,10 @@ struct ConsumePool::State : std::enable_shared_from_this<State> {
   Mutex mutex;
   Condition quiesced;
   bool scheduling ORBITMQ_GUARDED_BY(mutex) = true;
-  // Batches that may have unclaimed tasks.
-  std::deque<ConsumeBatchPtr> batches ORBITMQ_GUARDED_BY(mutex);
+  // For each queue, the batches that may have unclaimed tasks, oldest first.
+  using Backlogs = std::map<MessageQueue, std::list<ConsumeBatchPtr>>;
+  Backlogs backlogs ORBITMQ_GUARDED_BY(mutex);
+  std::deque<Backlogs::iterator> turns ORBITMQ_GUARDED_BY(mutex);  // Each of `backlogs`, next turn first.
   // Workers that are running or scheduled.
   std::vector<Worker*> active_workers ORBITMQ_GUARDED_BY(mutex);
   std::vector<Worker*> idle ORBITMQ_GUARDED_BY(mutex);  // All other pool threads.
@@ -116,18 +124,24 @@ struct ConsumePool::State : std::enable_shared_from_this<State> {
 
   // Returns the worker's next task. If there is none, marks the worker idle and returns null.
   ConsumeTask* Next(Worker& worker) {
-    if (worker.batch && !suspended.load(std::memory_order_acquire)) {
+    if (worker.batch && worker.turn_time < kTurnTime && !suspended.load(std::memory_order_acquire)) {
       if (ConsumeTask* task = worker.batch->Claim()) return MarkClaimed(task);
     }
     ConsumeBatchPtr finished;  // Destroyed after the mutex is unlocked.
     const MutexLock lock(mutex);
     finished = std::move(worker.batch);
-    while (!batches.empty() && !suspended.load(std::memory_order_relaxed)) {
-      if (ConsumeTask* task = batches.front()->Claim()) {
-        worker.batch = batches.front();
-        return MarkClaimed(task);
+    worker.turn_time = Duration::zero();
+    while (!turns.empty() && !suspended.load(std::memory_order_relaxed)) {
+      const Backlogs::iterator backlog = turns.front();
+      turns.pop_front();
+      for (auto& batches = backlog->second; !batches.empty(); batches.pop_front()) {
+        if (ConsumeTask* task = batches.front()->Claim()) {
+          worker.batch = batches.front();
+          turns.push_back(backlog);
+          return MarkClaimed(task);
+        }
       }
-      batches.pop_front();
+      backlogs.erase(backlog);
     }
     MarkIdle(worker);
     return nullptr;
@@ -135,6 +149,14 @@ struct ConsumePool::State : std::enable_shared_from_this<State> {
   ConsumeTask* MarkClaimed(ConsumeTask* task) {
     queued_tasks.fetch_sub(1, std::memory_order_relaxed);
     return task;
+  }
+
+  // Returns the batches that were waiting, so that the caller destroys them without the mutex.
+  Backlogs EndScheduling() {
+    const MutexLock lock(mutex);
+    scheduling = false;
+    turns.clear();
+    return std::exchange(backlogs, {});
   }
 
   void MarkIdle(Worker& worker) ORBITMQ_REQUIRES(mutex) {
@@ -174,12 +196,7 @@ struct ConsumePool::ExecutorJob {
 ConsumePool::ConsumePool(Env& env, Executor& loop, ConsumePoolOptions options)
     : state_(std::make_shared<State>(env, loop, std::move(options))) {}
 
-ConsumePool::~ConsumePool() {
-  std::deque<ConsumeBatchPtr> dropped;
-  const MutexLock lock(state_->mutex);
-  state_->scheduling = false;
-  dropped.swap(state_->batches);
-}
+ConsumePool::~ConsumePool() { state_->EndScheduling(); }
 
 void ConsumePool::CollectCompleted() {
   DCHECK_ON(state_->loop);
@@ -193,7 +210,9 @@ void ConsumePool::Submit(ConsumeBatchPtr batch) {
   {
     const MutexLock lock(state_->mutex);
     state_->queued_tasks.fetch_add(batch->claim_count(), std::memory_order_relaxed);
-    state_->batches.push_back(std::move(batch));
+    const auto [backlog, added] = state_->backlogs.try_emplace(batch->source().queue);
+    if (added) state_->turns.push_back(backlog);
+    backlog->second.push_back(std::move(batch));
   }
   Wake();
 }
@@ -361,6 +380,7 @@ void ConsumePool::RunTasks(const std::shared_ptr<State>& state, Worker& worker, 
     if (task == last || !task->AllSucceeded() || took >= kOrderedRunTimeMax || state->suspended.load()) break;
   }
   worker.running_task.store(nullptr, std::memory_order_release);
+  worker.turn_time += took;
   if (first.outcome != ConsumeTask::Outcome::kSkipped) {
     const Duration::rep average_duration = state->average_duration.load(std::memory_order_relaxed);
     state->average_duration.store(average_duration + (took.count() - average_duration) / kAverageWindow,
@@ -455,14 +475,10 @@ void ConsumePool::Suspend(bool suspended) { state_->suspended.store(suspended, s
 
 void ConsumePool::StopScheduling() {
   DCHECK_ON(state_->loop);
-  std::deque<ConsumeBatchPtr> dropped;
-  {
-    const MutexLock lock(state_->mutex);
-    state_->scheduling = false;
-    dropped.swap(state_->batches);
-  }
-  for (const ConsumeBatchPtr& batch : dropped) {
-    while (ConsumeTask* task = batch->Claim()) Complete(state_, batch, *state_->MarkClaimed(task));
+  for (const auto& [queue, batches] : state_->EndScheduling()) {
+    for (const ConsumeBatchPtr& batch : batches) {
+      for (ConsumeTask& task : batch->ClaimRest()) Complete(state_, batch, *state_->MarkClaimed(&task));
+    }
   }
 }
 

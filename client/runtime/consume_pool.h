@@ -32,10 +32,10 @@ struct ConsumePoolOptions {
 // Runs one consumer's listener for a queue of tasks, on the pool's own threads or on an executor supplied by
 // the application. Waking a thread often costs more than the listener call itself, so the pool uses just
 // enough threads to keep the queueing delay around a millisecond: one for fast calls, all of them for
-// blocking calls.
+// blocking calls. Message queues take turns, and the calls for each queue start in the order of submission.
 //
-// Threads: call Submit, CollectCompleted, WakeAll and StopScheduling on the loop. The listener runs on the
-// pool's threads or on the application's executor.
+// Threads: call Submit, CollectCompleted, WakeAll and StopScheduling on the loop. The listener
+// runs on the pool's threads or on the application's executor.
 class ConsumePool final {
  public:
   // The pool's threads get the signal mask of the caller.

@@ -55,6 +55,7 @@ orbitmq_test(NAME served_client_test
     producer/exactly_once_test.cc
     producer/request_test.cc
     push/ordered_test.cc
+    push/queue_turns_test.cc
     push/send_back_quota_test.cc
     runtime/light_queue_test.cc
     runtime/observability_test.cc
