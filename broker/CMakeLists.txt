@@ -52,6 +52,7 @@ orbitmq_module(NAME broker
     clients/draining_queues.cc
     clients/member_notifier.cc
     clients/parked_requests.cc
+    clients/queue_claims.cc
     clients/queue_locks.cc
     clients/run_ids.cc
     clients/request_filters.cc

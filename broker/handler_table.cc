@@ -345,11 +345,12 @@ auto MemberCheckOf(const AccessControl* access) {
 Handlers::Handlers(const Dependencies& p)
     : put(PutContextOf(p.options, p.env.clock())),
       reads(p.options, p.store, p.read_pool, p.limits[Limit::kQueuedRequests]),
+      claims(p.clients, p.limits[Limit::kQueueLockMemory]),
       send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.clients.requesters(), p.store,
             p.stats, p.limits, put, p.dedup_executor}),
       pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, reads, p.parked_requests, p.store,
             p.stats, p.replica.replicas, p.limits[Limit::kParkedRequests]}),
-      offsets({p.options, p.topics, p.groups, p.offsets, p.clients, p.store,
+      offsets({p.options, p.topics, p.groups, p.offsets, p.clients, claims, p.store,
                p.durable_state == nullptr ? nullptr : &p.durable_state->journal}),
       clients({p.env, p.options, p.topics, p.groups, p.offsets, p.clients, p.locks,
                [&time = p.promotion_time] {
@@ -434,6 +435,7 @@ Handlers::Handlers(const Dependencies& p)
 
 void Handlers::Sweep() {
   broker_admin.ClearDiscardedLogEnd();
+  claims.Sweep();
   console_admin.Sample();
   lite_lag.Poll();
   metric_sweeper.Poll();

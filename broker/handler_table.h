@@ -80,11 +80,12 @@ struct Handlers final {
   };
   explicit Handlers(const Dependencies& deps);
 
-  // The periodic work of the admin handlers. Call every 10 s on the admin executor.
+  // The periodic work of the handlers. Call every 10 s on the admin executor.
   void Sweep();
 
   PutContext put;    // Shared by the handlers that store messages.
   QueueReads reads;  // Shared by the handlers that read queues.
+  QueueClaims claims;
   SendHandler send;
   PullHandler pull;
   OffsetHandler offsets;

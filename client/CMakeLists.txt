@@ -24,6 +24,7 @@ orbitmq_module(NAME client
     group/offset_file.cc
     group/process_queue.cc
     group/pull_size.cc
+    group/queue_claim.cc
     message/outgoing_message.cc
     message/popped_message.cc
     message/received_message.cc
@@ -59,6 +60,7 @@ orbitmq_module(NAME client
     pull/pull_consumer.cc
     pull/pull_consumer_core.cc
     pull/queue_offsets.cc
+    push/handovers.cc
     push/ordered_delivery.cc
     push/pop_mode.cc
     push/push_consumer.cc

@@ -8,6 +8,7 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/lite_topic.h"
+#include "remoting/protocol/bodies/groups/queue_claims.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/archive.h"
@@ -28,7 +29,17 @@ void OffsetHandler::Query(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::QueryConsumerOffsetRequestHeader>(request);
   if (!header) return;
   const OffsetKey key{header->consumer_group, header->topic, header->queue_id};
-  if (const auto offset = deps_.offsets.Query(key)) return ReplyWithOffset(std::move(request), key, *offset);
+  net::Response response;
+  // Before the offset is read, so that a granted claim comes with the previous owner's last commit.
+  if (const auto action = request.command().Ext(proto::queue_claim::kField)) {
+    const auto claim = deps_.claims.Apply(*action, {header->consumer_group, header->topic, header->queue_id},
+                                          request.peer()->id(), request.holder());
+    if (!claim.ok())
+      return ReplyError(request, ResponseCode::kInvalidParameter, std::string(claim.status().text()));
+    response.ext.Set(proto::queue_claim::kField, std::string(*claim));
+  }
+  if (const auto offset = deps_.offsets.Query(key))
+    return ReplyWithOffset(std::move(request), key, *offset, std::move(response));
   // If a queue still has its first message, a new group starts there regardless of its configured start
   // position. This is Apache's rule; without it the group would skip messages sent before it first started.
   // Archived messages do not count, or every new group would replay them.
@@ -37,30 +48,31 @@ void OffsetHandler::Query(net::ServerRequest request) {
   const auto range = deps_.store.Range(queue);
   const int64_t min = range ? range->min.value : 0;
   if ((header->set_zero_if_not_found.value_or(true) && untrimmed) || deps_.offsets.MayHaveUnknownGroups(key))
-    return ReplyWithOffset(std::move(request), key, min);
-  ReplyError(request, ResponseCode::kQueryNotFound,
-             "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first");
+    return ReplyWithOffset(std::move(request), key, min, std::move(response));
+  response.code = ResponseCode::kQueryNotFound;
+  response.remark = "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first";
+  request.Reply(std::move(response));
 }
 
 // In controller mode, waits for replication so that no later master returns a smaller offset. If the disk is
 // full, responds without that guarantee, because consumers could not start otherwise.
-void OffsetHandler::ReplyWithOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset) {
-  const proto::QueryConsumerOffsetResponseHeader reply{.offset = offset};
-  if (deps_.journal == nullptr) return ReplyHeader(request, reply);
+void OffsetHandler::ReplyWithOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset,
+                                    net::Response response) {
+  proto::EncodeHeader(proto::QueryConsumerOffsetResponseHeader{.offset = offset}, response.ext);
+  if (deps_.journal == nullptr) return request.Reply(std::move(response));
   // Check now, because the completion may run during shutdown, after the store has been destroyed.
   const Status in_sync = deps_.store.replication().CheckInSyncMin();
-  deps_.journal->WhenReplicated(
-      key, [request = std::move(request), reply, in_sync](const Result<Done>& replicated) mutable {
-        if (replicated.ok()) return ReplyHeader(request, reply);
-        if (replicated.status().code() == StatusCode::kResourceExhausted) {
-          net::Response response = net::HeaderResponse(reply);
-          response.remark = "not replicated: the disk is full";
-          return request.Reply(std::move(response));
-        }
-        ReplyError(request, ResponseCode::kServiceNotAvailable,
-                   StrCat("the offset cannot be served until it is replicated: ",
-                          (in_sync.ok() ? replicated.status() : in_sync).text()));
-      });
+  deps_.journal->WhenReplicated(key, [request = std::move(request), response = std::move(response),
+                                      in_sync](const Result<Done>& replicated) mutable {
+    if (replicated.ok()) return request.Reply(std::move(response));
+    if (replicated.status().code() == StatusCode::kResourceExhausted) {
+      response.remark = "not replicated: the disk is full";
+      return request.Reply(std::move(response));
+    }
+    ReplyError(request, ResponseCode::kServiceNotAvailable,
+               StrCat("the offset cannot be served until it is replicated: ",
+                      (in_sync.ok() ? replicated.status() : in_sync).text()));
+  });
 }
 
 void OffsetHandler::Update(net::ServerRequest request) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/clients/client_table.h"
+#include "broker/clients/queue_claims.h"
 #include "broker/config/broker_options.h"
 #include "broker/elected_durability/offset_journal.h"
 #include "broker/metadata/consumer_offsets.h"
@@ -23,6 +24,7 @@ class OffsetHandler final {
     GroupTable& groups;
     ConsumerOffsets& offsets;
     const ClientTable& clients;
+    QueueClaims& claims;
     store::MessageStore& store;
     OffsetJournal* journal = nullptr;  // Null without a controller.
   };
@@ -37,7 +39,8 @@ class OffsetHandler final {
 
  private:
   using CommitHeader = proto::UpdateConsumerOffsetRequestHeader;
-  void ReplyWithOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset);
+  void ReplyWithOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset,
+                       net::Response response);
   Status Commit(const net::ServerRequest& request, const CommitHeader& header);
   void ReplyToCommit(net::ServerRequest request, const OffsetKey& key, const Status& committed);
 

@@ -71,6 +71,7 @@ void AssignedQueues::OnConnectionClosed(const Endpoint& broker) {
   for (const auto& [queue, consumer] : queues_) {
     const auto address = instance().routes().FindReplica(queue.broker_name, kMasterId);
     if (address && address->endpoint == broker) consumer->InvalidateCommit();
+    consumer->claim()->OnConnectionClosed(broker);
   }
 }
 
@@ -197,7 +198,10 @@ void AssignedQueues::Add(ConsumerQueueOptions added) {
 void AssignedQueues::ScheduleResetCheck() {
   reset_check_timer_ = instance().loop().PostAt(instance().Now() + kResetCheckInterval, [this] {
     if (queues_.empty()) return;
-    for (const QueuePtr& queue : Snapshot()) queue->CheckForReset();
+    for (const QueuePtr& queue : Snapshot()) {
+      queue->CheckForReset();
+      queue->claim()->Renew();
+    }
     ScheduleResetCheck();
   });
 }
@@ -246,8 +250,15 @@ void AssignedQueues::Remove(const QueuePtr& queue, Completion<Done> committed) {
     // The queue may have been reassigned to this member in the meantime.
     member_.RebalanceSoon(Duration::zero());
   }
-  if (!abandoned) return assigned->Persist(std::move(committed));
-  if (committed) committed(Done{});
+  auto release = [weak = Weak(), name = assigned->queue(), claim = assigned->claim(),
+                  committed = std::move(committed)](Result<Done> result) mutable {
+    // If the queue has come back, its new ConsumerQueue uses the same claim on the broker.
+    const auto self = weak.lock();
+    if (self && self->member_.phase() != MemberPhase::kClosed && !self->Find(name)) claim->Release();
+    if (committed) committed(std::move(result));
+  };
+  if (abandoned) return release(Done{});
+  assigned->Persist(std::move(release));
 }
 
 void AssignedQueues::DropUnsubscribed() {

@@ -31,9 +31,9 @@ class AssignedQueues final : public ConsumerQueueOwner {
   QueuePtr Find(const MessageQueue& queue) const;
   // Returns the keys of all(), excluding the retry topic. Thread-safe.
   std::vector<MessageQueue> Assignment() const;
-  // Completes a GroupConsumer::Release: commits the finished messages, then drops and erases the queue.
-  // `committed` (optional) is called when the broker responds, or immediately if the queue has already been
-  // removed.
+  // Completes a GroupConsumer::Release: drops and erases the queue, commits its finished messages, and then
+  // releases its claim. `committed` (optional) is called when the broker responds, or immediately if the
+  // queue has already been removed.
   void Remove(const QueuePtr& queue, Completion<Done> committed = {});
 
   // Drops an assigned queue without committing, and returns a new one that the consumer must start.

@@ -65,6 +65,7 @@ Status CheckParentTopic(const Subscription& subscription) {
 
 ConsumerSettings SettingsOf(const PushConsumerOptions& options, std::shared_ptr<OffsetFile> offset_file) {
   ConsumerSettings settings = CommonSettings(options);
+  settings.locks_queues = options.ordered;
   settings.offset_file = std::move(offset_file);
   return settings;
 }

@@ -26,7 +26,8 @@ inline constexpr Millis kOrderedPauseMax{30000};
 struct ConsumerSettings {
   std::string group{};
   proto::ConsumeType consume_type = proto::ConsumeType::kConsumePassively;
-  bool auto_commit = true;  // See PullConsumerOptions.
+  bool auto_commit = true;    // See PullConsumerOptions.
+  bool locks_queues = false;  // An ordered push consumer, which needs no QueueClaim.
   MessageModel model = MessageModel::kClustering;
   ConsumeFrom consume_from = ConsumeFrom::kLastOffset;
   std::optional<WallTime> consume_timestamp{};

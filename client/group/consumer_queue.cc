@@ -17,8 +17,9 @@ namespace orbitmq::client {
 namespace {
 
 constexpr Duration kErrorDelay = std::chrono::seconds(1);
-// Time for the previous owner of a queue to commit its final offset, as in the Java client.
+// Time for a previous owner that has no QueueClaim to commit its final offset, as in the Java client.
 constexpr Duration kTakeoverDelay = std::chrono::milliseconds(500);
+constexpr Duration kContestedDelay = std::chrono::milliseconds(100);
 constexpr Duration kFlowControlDelay = std::chrono::milliseconds(20);
 constexpr Duration kNotRegisteredDelay = std::chrono::milliseconds(200);
 constexpr Duration kOffsetTimeout = std::chrono::seconds(5);
@@ -48,7 +49,10 @@ ConsumerQueue::ConsumerQueue(ConsumerQueueOwner& owner, ConsumerQueueOptions opt
     : owner_(owner),
       options_(std::move(options)),
       commit_(owner.options().auto_commit ? CommitPoint::Mode::kAutomatic : CommitPoint::Mode::kManual,
-              window_, options_.generation) {}
+              window_, options_.generation),
+      claim_(
+          std::make_shared<QueueClaim>(owner.instance(), OffsetQueryHeader(),
+                                       clustering() && owner.in_group() && !owner.options().locks_queues)) {}
 
 void ConsumerQueue::Start() {
   offset_rejected_ = options_.offset_moved;
@@ -84,7 +88,7 @@ proto::QueryConsumerOffsetRequestHeader ConsumerQueue::OffsetQueryHeader() const
 }
 
 void ConsumerQueue::ResolveStartOffset() {
-  if (dropped()) return;
+  if (dropped() || pulling_stopped_) return;
   if (!clustering()) return ResolveDefaultStartOffset();
   const auto broker = owner_.instance().routes().FindReplica(queue().broker_name, kMasterId);
   if (!broker) return ScheduleRetry(kErrorDelay);
@@ -94,13 +98,14 @@ void ConsumerQueue::ResolveStartOffset() {
   const bool from_first =
       options.untrimmed_queues_from_first && options.consume_from != ConsumeFrom::kTimestamp;
   if (!from_first && !IsRetryTopic(queue().topic)) header.set_zero_if_not_found = false;
-  owner_.instance().broker().QueryConsumerOffset(
+  claim_->QueryOffset(
       broker->endpoint, header, kOffsetTimeout,
       [weak = weak_from_this(), at = broker->endpoint](Result<std::optional<int64_t>> offset) {
         const auto self = weak.lock();
         if (!self || self->dropped() || self->start_offset_resolved()) return;
         if (!offset.ok())
           return self->OnStartOffsetResolved(offset.status(), CommitPoint::Start::kGroupOffset);
+        if (self->claim_->contested()) return self->ScheduleRetry(kContestedDelay);
         if (!*offset && !self->start_not_before_) return self->ResolveDefaultStartOffset();
         if (*offset)
           self->confirmed_commit_ = {**offset, at, kConfirmationsRequired, self->owner_.instance().Now()};

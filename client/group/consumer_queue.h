@@ -15,6 +15,7 @@
 #include "client/group/fetch_budget.h"
 #include "client/group/process_queue.h"
 #include "client/group/pull_size.h"
+#include "client/group/queue_claim.h"
 #include "client/runtime/client_instance.h"
 #include "common/filter/message_filter.h"
 #include "common/filter/subscription.h"
@@ -107,8 +108,8 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   void SetPaused(bool paused);
   // Frees the unfinished messages at `offset` and above. They are pulled again later.
   void DiscardFrom(int64_t offset);
-  // The member has left the group, so another member may own the queue. From now on, Persist commits only if
-  // the broker still has this member's last commit.
+  // Another member may own the queue by now. From now on, Persist commits only if the broker still has this
+  // member's last commit.
   void Disown() { disowned_ = true; }
   // Abandons the queue permanently. Later responses and listener results are ignored.
   void Drop();
@@ -138,6 +139,7 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   const MessageQueue& queue() const { return options_.queue; }
   uint64_t serial() const { return options_.serial; }
   const std::shared_ptr<std::atomic<bool>>& dropped_flag() const { return dropped_; }
+  const std::shared_ptr<QueueClaim>& claim() const { return claim_; }
   bool dropped() const { return dropped_->load(std::memory_order_relaxed); }
   bool start_offset_resolved() const { return window_.has_value(); }
   bool taken_over() const { return options_.taken_over; }
@@ -201,6 +203,7 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   const std::shared_ptr<std::atomic<bool>> dropped_ = std::make_shared<std::atomic<bool>>(false);
   std::optional<ProcessQueue> window_;
   CommitPoint commit_;
+  const std::shared_ptr<QueueClaim> claim_;
   std::optional<int64_t> start_not_before_;
   FetchBudget::Usage usage_;
   PullSize pull_size_{owner_.options()};

@@ -17,6 +17,7 @@ namespace {
 // How long the application may still commit to a revoked queue. Later commits would only rewind the next
 // owner's offset.
 constexpr Duration kRevokeGracePeriod = std::chrono::seconds(3);
+static_assert(kRevokeGracePeriod <= kHandoverTimeMax);
 constexpr Duration kPositionRetry = std::chrono::milliseconds(20);
 
 Status NotAssigned(const MessageQueue& queue) {
@@ -202,7 +203,7 @@ void PullConsumerCore::Acquire(const QueuePtr& queue) {
 void PullConsumerCore::Release(const QueuePtr& queue) {
   CollectProgress();
   if (!buffer_.Revoke(queue->queue())) return Remove(queue);
-  // Commit now, because the next owner will not wait for a slow application.
+  // Commit now, because the next owner may not wait for a slow application.
   queue->Persist({});
   revocation_timers_[queue->queue()] =
       instance().loop().PostAt(instance().Now() + kRevokeGracePeriod, [this, queue] {

@@ -233,7 +233,7 @@ void PushConsumerCore::OnMasterChanged() {
 
 void PushConsumerCore::Release(const QueuePtr& queue) {
   if (ordered_) return ordered_->Release(queue);
-  member_.queues().Remove(queue);
+  handovers_.Begin(queue, *pool_);
 }
 
 void PushConsumerCore::Describe(proto::ConsumerRunningInfo& info) {
@@ -343,12 +343,14 @@ void PushConsumerCore::OnDrainTimeout() {
 }
 
 void PushConsumerCore::CheckDrained() {
+  handovers_.Advance();
   if (member_.running() || withdrawal_ == Withdrawal::kInProgress || (ordered_ && ordered_->busy())) return;
   if (member_.phase() == MemberPhase::kDraining && tasks_in_flight_ == 0 && send_backs_.idle()) Close({});
 }
 
 void PushConsumerCore::Close(Status outcome) {
   drain_timer_.Cancel();
+  handovers_.Close();
   if (ordered_) ordered_->Reconcile();
   member_.Close([this, outcome = std::move(outcome)] {
     send_backs_.CancelAll();

@@ -10,6 +10,7 @@
 
 #include "client/group/group_member.h"
 #include "client/producer/sender.h"
+#include "client/push/handovers.h"
 #include "client/push/ordered_delivery.h"
 #include "client/push/pop_mode.h"
 #include "client/push/send_backs.h"
@@ -28,7 +29,7 @@ namespace orbitmq::client {
 // Invariants:
 //   1. An offset is committed only when every message below it is finished: processed by the listener, sent
 //      back to the broker, or filtered out.
-//   2. Listener results for a revoked queue are ignored.
+//   2. Listener results for a queue that has been released are ignored.
 class PushConsumerCore final : public GroupConsumer, public std::enable_shared_from_this<PushConsumerCore> {
  public:
   static Result<std::shared_ptr<PushConsumerCore>> Start(const std::shared_ptr<ClientRuntime>& runtime,
@@ -100,6 +101,7 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
   // Owned by the loop.
   std::unique_ptr<OrderedDelivery> ordered_;  // Null unless the consumer is ordered.
   SendBacks send_backs_;
+  Handovers handovers_{member_};
   size_t tasks_in_flight_ = 0;  // Tasks submitted to the pool and not yet completed.
   std::map<ConsumeTask*, UniqueFunction<void(proto::Command)>> direct_calls_;
 

@@ -217,6 +217,30 @@ void ConsumePool::Submit(ConsumeBatchPtr batch) {
   Wake();
 }
 
+std::optional<int64_t> ConsumePool::SkipQueued(const MessageQueue& queue, uint64_t queue_serial) {
+  DCHECK_ON(state_->loop);
+  std::vector<ConsumeTaskPtr> skipped;
+  {
+    // With the mutex held, no thread can start on a later batch while an earlier one is being skipped.
+    const MutexLock lock(state_->mutex);
+    const auto backlog = state_->backlogs.find(queue);
+    if (backlog == state_->backlogs.end()) return std::nullopt;
+    for (const ConsumeBatchPtr& batch : backlog->second) {
+      if (batch->source().queue_serial != queue_serial) continue;
+      for (ConsumeTask& task : batch->ClaimRest()) skipped.emplace_back(batch, state_->MarkClaimed(&task));
+    }
+  }
+  if (skipped.empty()) return std::nullopt;
+  int64_t lowest = INT64_MAX;
+  const MutexLock lock(state_->completed_mutex);
+  for (ConsumeTaskPtr& task : skipped) {
+    lowest = std::min(lowest, task->messages.front().queue_offset());
+    state_->completed.push_back(std::move(task));
+  }
+  state_->CollectNow();
+  return lowest;
+}
+
 void ConsumePool::Wake() {
   DCHECK_ON(state_->loop);
   const MonoTime now = state_->env.clock().Monotonic();

@@ -34,7 +34,7 @@ struct ConsumePoolOptions {
 // enough threads to keep the queueing delay around a millisecond: one for fast calls, all of them for
 // blocking calls. Message queues take turns, and the calls for each queue start in the order of submission.
 //
-// Threads: call Submit, CollectCompleted, WakeAll and StopScheduling on the loop. The listener
+// Threads: call Submit, SkipQueued, CollectCompleted, WakeAll and StopScheduling on the loop. The listener
 // runs on the pool's threads or on the application's executor.
 class ConsumePool final {
  public:
@@ -45,6 +45,9 @@ class ConsumePool final {
   ConsumePool& operator=(const ConsumePool&) = delete;
 
   void Submit(ConsumeBatchPtr batch);
+  // Completes the tasks of one ConsumeSource that no thread has claimed as kSkipped. Returns the lowest
+  // offset of their messages, or nullopt if there are none.
+  std::optional<int64_t> SkipQueued(const MessageQueue& queue, uint64_t queue_serial);
   // Reports completed tasks in the next loop iteration, instead of up to a millisecond later.
   void CollectCompleted();
   // While the pool is suspended, no call starts, even for tasks that are already queued. Thread-safe. After

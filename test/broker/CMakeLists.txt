@@ -13,6 +13,7 @@ orbitmq_test(NAME broker_test
     admin/config_update_test.cc
     admin/relay_test.cc
     clients/parked_requests_test.cc
+    clients/queue_claims_test.cc
     config/advertised_address_test.cc
     config/broker_options_test.cc
     config/vip_port_test.cc

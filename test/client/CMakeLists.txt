@@ -54,6 +54,7 @@ orbitmq_test(NAME served_client_test
     producer/accumulator_test.cc
     producer/exactly_once_test.cc
     producer/request_test.cc
+    push/handover_test.cc
     push/ordered_test.cc
     push/queue_turns_test.cc
     push/send_back_quota_test.cc
