@@ -292,7 +292,6 @@ Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>
   if (!size.ok()) return size;
   out.topic = message.topic;
   out.flag = message.flag;
-  out.has_lite_topic = !message.lite_topic.empty();
   out.body = Bytes(shared, message.body);
   CompressBody(rules, out);
   return out;

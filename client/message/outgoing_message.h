@@ -64,7 +64,6 @@ struct OutgoingMessage {
   bool ordered = false;
   bool has_idempotency_key = false;
   bool as_singles = false;       // See proto::SendMessageRequestHeader::orbitmq_as_singles.
-  bool has_lite_topic = false;   // The send's sharding key is its name.
   bool waits_for_quota = false;  // A rejection by a quota restarts the timeout.
   std::shared_ptr<const MessageQueue> earlier_queue;  // FailedSend::queue, if this is a resend.
   // If not null, it is set before the send completes with an error, and must live until the completion.

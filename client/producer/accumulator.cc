@@ -15,12 +15,14 @@ constexpr size_t kInboxBytesKept = size_t{1} << 20;
 }  // namespace
 
 void Accumulator::Add(const Message& message, SendRecord&& send) {
-  const MonoTime now = send.admitted = context_.Now();
   {
     const MutexLock lock(mutex_);
     AssignId(message, context_.runtime->ids(), id_);
     BuildProperties(message, id_, properties_);
     RecordList& list = inbox_[message.topic];
+    // Only an observer needs the exact time. The loop takes the list within the linger time.
+    const bool exact = list.records.empty() || context_.observer;
+    const MonoTime now = send.admitted = exact ? context_.Now() : list.records.back().admitted;
     send.id_bytes = static_cast<uint8_t>(id_.size());
     send.entry_begin = list.entries.size();
     AppendBatchEntry({message.flag, message.body, properties_}, list.entries);
@@ -77,7 +79,7 @@ void Accumulator::Drain() {
         !list.records.empty() &&
         list.entries.capacity() + list.records.capacity() * sizeof(SendRecord) <= kInboxBytesKept;
     if (!list.records.empty()) {
-      for (SendRecord& send : list.records) send.pending = pending_.Add();
+      for (SendRecord& send : list.records) send.serial = pending().Begin();
       TopicOf(name).Add(list);
     }
     list.records.clear();
@@ -106,7 +108,7 @@ void Accumulator::StopAccepting() {
     lingers_ = false;
   }
   Flush();
-  context_.closed_from = std::min(context_.closed_from, pending_.next_serial());
+  context_.closed_from = std::min(context_.closed_from, pending().next_serial());
 }
 
 void Accumulator::CancelAll() {

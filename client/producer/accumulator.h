@@ -21,7 +21,8 @@ class Accumulator final : public std::enable_shared_from_this<Accumulator> {
   explicit Accumulator(SendContext context) : context_(std::move(context)) {}
   ~Accumulator() { Close(); }
 
-  // Adds a send that may share a request, and encodes its message, which must be valid.
+  // Adds a send that may share a request, and encodes its message, which must have passed
+  // CheckMessageContents.
   void Add(const Message& message, SendRecord&& send);
   // Adds a `solo` send. `topic` is as the application names it.
   void AddSolo(const std::string& topic, SendRecord&& send);
@@ -32,7 +33,7 @@ class Accumulator final : public std::enable_shared_from_this<Accumulator> {
   void Flush();
   // The same, except that the messages of other topics continue to wait.
   void Flush(const std::string& topic);
-  PendingSends& pending() { return pending_; }
+  PendingSends& pending() { return *context_.pending; }
   void OnRouteChanged();
 
   // Flushes, and fails the sends that are added from now on.
@@ -65,7 +66,6 @@ class Accumulator final : public std::enable_shared_from_this<Accumulator> {
 
   // Owned by the loop.
   Inbox drained_;  // Takes turns with inbox_, so that both keep their memory.
-  PendingSends pending_{context_.runtime->loop()};
   std::map<std::string, TopicSends> topics_;
   size_t prune_at_ = 0;  // The size at which idle topics are removed.
 };

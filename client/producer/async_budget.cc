@@ -89,6 +89,7 @@ std::optional<AsyncBudget::Charge> AsyncBudget::Acquire(const Message& message, 
 }
 
 void AsyncBudget::AdmitWaiters(Wake wake) {
+  if (waiters_.empty()) return;
   std::vector<const Share*> full;
   const size_t admitted = waiters_.remove_if([&](Waiter* waiter) ORBITMQ_REQUIRES(mutex_) {
     Share* const share = waiter->charge.share;

@@ -24,9 +24,13 @@ inline constexpr size_t kIdleTopicsKept = 256;
 //
 // Threads: any. A Permit keeps its budget alive.
 class AsyncBudget final {
-  struct Share;
-
  public:
+  // What one destination holds. Guarded by the budget's mutex.
+  struct Share {
+    size_t bytes = 0;
+    size_t waiters = 0;
+  };
+
   AsyncBudget(size_t count_max, size_t bytes_max) : count_max_(count_max), bytes_max_(bytes_max) {}
 
   // The part of the budget that some sends of one destination hold until it is passed to Release.
@@ -66,10 +70,6 @@ class AsyncBudget final {
   ProducerStatistics Statistics() const;
 
  private:
-  struct Share {
-    size_t bytes = 0;
-    size_t waiters = 0;
-  };
   struct Topic {
     RoutePtr route;
     std::map<std::string, Share, std::less<>> shares;  // Keyed by broker name, which may be empty.

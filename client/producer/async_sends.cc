@@ -81,7 +81,8 @@ bool AsyncSends::WaitsForCapacity() const {
 
 AsyncSends::Admission AsyncSends::Acquire(const Request& request) {
   const bool waits = WaitsForCapacity();
-  const size_t bytes = MemoryOf(request.messages, request.solo) + request.options.sharding_key.size();
+  const size_t bytes =
+      MemoryOf(request.messages, request.solo) + (options_.ordered ? request.options.sharding_key.size() : 0);
   const Duration stall_timeout = waits ? request.timeout : Duration();
   const auto charge = request.messages.empty()
                           ? budget_->Acquire({}, request.options, bytes, stall_timeout)

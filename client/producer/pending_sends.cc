@@ -7,9 +7,9 @@
 
 namespace orbitmq::client {
 
-PendingSends::Token PendingSends::Add() {
+uint64_t PendingSends::Begin() {
   ++size_;
-  return Token(this, Remover{next_serial_++});
+  return next_serial_++;
 }
 
 void PendingSends::Await(MonoTime deadline, Completion<Done> done) {

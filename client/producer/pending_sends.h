@@ -25,7 +25,11 @@ class PendingSends final {
 
   // A send is pending until its token is reset, which must happen in the task that completes it.
   using Token = std::unique_ptr<PendingSends, Remover>;
-  Token Add();
+  Token Add() { return TokenOf(Begin()); }
+  // The same without a token, for a send whose state must be small. Serials increase.
+  uint64_t Begin();
+  void Remove(uint64_t serial);
+  Token TokenOf(uint64_t serial) { return Token(this, Remover{serial}); }
 
   // Calls `done` once all sends that are pending now have completed, or with kTimeout at `deadline`, which
   // may be kNever.
@@ -40,8 +44,6 @@ class PendingSends final {
     Completion<Done> done;
     Timer deadline;
   };
-
-  void Remove(uint64_t serial);
 
   Executor& loop_;
   uint64_t next_serial_ = 0;

@@ -96,16 +96,18 @@ Status ProducerCore::CheckOpen() const {
   return open_.load(std::memory_order_acquire) ? Status() : ProducerClosedError();
 }
 
-Duration ProducerCore::TimeoutOf(const SendOptions& options, Millis usual) {
+Millis ProducerCore::TimeoutOf(const SendOptions& options, Millis usual) {
   return options.timeout > Millis(0) ? std::min(options.timeout, kTimeoutMax) : usual;
 }
 
 Result<SendTarget> ProducerCore::TargetOf(SendOptions& options, const Message* message,
                                           SelectorThread selector_thread) const {
   if (const Status valid = CheckSendOptions(options, message); !valid.ok()) return NotStored(valid);
-  SendTarget target{
-      std::move(options.queue), std::move(options.sharding_key), std::move(options.selector), {}, {}};
-  if (message != nullptr && !message->lite_topic.empty()) target.sharding_key = message->lite_topic;
+  SendTarget target;
+  target.queue = std::move(options.queue);
+  target.selector = std::move(options.selector);
+  if (message != nullptr) target.lite_topic = message->lite_topic;
+  target.key_hash = HashOfKey(target.lite_topic.empty() ? options.sharding_key : target.lite_topic);
   if (target.queue) target.queue = name_space_.Qualify(*std::move(target.queue));
   if (target.selector && message != nullptr) {
     target.message = std::make_shared<const Message>(*message);
@@ -126,7 +128,7 @@ void ProducerCore::Enqueue(OutgoingMessage&& outgoing, SendTarget&& target, Send
   outgoing.waits_for_quota =
       call.mode == SendMode::kAsync && options_.when_full == WhenFull::kWait && !outgoing.earlier_queue;
   outgoing.failure = call.failure;
-  SendRecord send{.timeout = call.timeout, .key = call.key, .sharding_key = target.sharding_key};
+  SendRecord send{.key = call.key, .timeout = call.timeout, .key_hash = target.key_hash};
   send.solo = std::make_unique<SoloSend>(SoloSend{.done = std::move(call.done),
                                                   .message = std::move(outgoing),
                                                   .target = std::move(target),
@@ -137,8 +139,7 @@ void ProducerCore::Enqueue(OutgoingMessage&& outgoing, SendTarget&& target, Send
 
 void ProducerCore::Reject(const Status& error, SendCall&& call) {
   if (call.key == nullptr) return call.done(error);
-  SendRecord send{
-      .timeout = call.timeout, .key = call.key, .sharding_key = std::string(call.key->sharding_key)};
+  SendRecord send{.key = call.key, .timeout = call.timeout, .key_hash = HashOfKey(call.key->sharding_key)};
   send.solo = std::make_unique<SoloSend>(SoloSend{.done = std::move(call.done),
                                                   .error = error,
                                                   .over_budget = call.over_budget,
@@ -241,7 +242,7 @@ void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendCall&& call) 
 
 bool ProducerCore::IsBatchable(const Message& message, const SendOptions& options) const {
   return CanBatch(message, options, options_) && !(options_.ordered && options.queue) && CheckOpen().ok() &&
-         CheckSendOptions(options, &message).ok() && CheckMessage(message, rules_).ok();
+         CheckSendOptions(options, &message).ok() && CheckMessageContents(message, rules_).ok();
 }
 
 std::optional<ProducerCore::SendCall> ProducerCore::PrepareAsync(const std::shared_ptr<AsyncSend>& send,
@@ -266,7 +267,7 @@ std::optional<ProducerCore::SendCall> ProducerCore::PrepareAsync(const std::shar
 void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallback&& callback) {
   ClientObserver::SendStates observed = async_.BeforeSend({{&message, 1}});
   const bool solo = !IsBatchable(message, options);
-  const Duration timeout = TimeoutOf(options, options_.async_timeout);
+  const Millis timeout = TimeoutOf(options, options_.async_timeout);
   const AsyncSends::Admission admission = async_.Admit({{&message, 1}, options, timeout, solo});
   if (solo || !admission.ok()) {
     const auto send = std::make_shared<AsyncSend>(std::move(message), std::move(callback));
@@ -274,11 +275,12 @@ void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallb
       (void)Submit({send, &send->message}, *std::move(call));
     return;
   }
-  SendRecord send{.timeout = timeout,
-                  .key = EnterKey({&message, 1}, options),
-                  .sharding_key = std::move(options.sharding_key),
+  SendRecord send{.key = EnterKey({&message, 1}, options),
+                  .timeout = timeout,
+                  .key_hash = HashOfKey(options.sharding_key),
+                  .charged_bytes = static_cast<uint32_t>(admission->bytes),
+                  .share = admission->share,
                   .callback = std::move(callback),
-                  .charge = *admission,
                   .wait_store_ok = message.wait_store_ok};
   if (options.queue) send.Extras().queue = name_space_.Qualify(*std::move(options.queue));
   if (!message.idempotency_key.empty()) send.Extras().idempotency_key = message.idempotency_key;
@@ -404,7 +406,7 @@ void ProducerCore::Reply(const ReceivedMessage& request, Message reply, Duration
   SendTarget target;
   target.queue = MessageQueue{outgoing->topic, request.queue().broker_name, 0};
   // A reply is useless after the requester's timeout, so it never joins a backlog.
-  SendCall call{.mode = SendMode::kBlocking, .timeout = timeout};
+  SendCall call{.mode = SendMode::kBlocking, .timeout = std::chrono::ceil<Millis>(timeout)};
   call.done = [done = std::move(done)](Result<SendResult> sent) mutable {
     // Brokers use one response code for every reply failure, so match on the text.
     const Status& error = sent.status();

@@ -118,7 +118,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
     SendOptions options{};
     Completion<SendResult> done{};
     SelectorThread selector_thread{};
-    Duration timeout{0};
+    Millis timeout{0};
     OrderedKey* key = nullptr;                             // Null unless the send is ordered.
     std::shared_ptr<const FailedSend>* failure = nullptr;  // See OutgoingMessage::failure.
     bool half = false;
@@ -127,13 +127,13 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   };
 
   void StartOnLoop();
-  static Duration TimeoutOf(const SendOptions& options, Millis usual);
+  static Millis TimeoutOf(const SendOptions& options, Millis usual);
   Status CheckOpen() const;
   OrderedKey* EnterKey(std::span<const Message> messages, const SendOptions& options) const;
   Status CheckOrderable(const OrderedKey* key, const SendTarget& target) const;
   // Observes a blocking send, and gives it its place in the order.
   void PrepareBlocking(std::span<Message> messages, SendCall& call);
-  // Whether a message is valid and may share a request.
+  // Whether a message may share a request. It is then valid, except perhaps for its topic.
   bool IsBatchable(const Message& message, const SendOptions& options) const;
   // Does for an asynchronous solo send what PrepareBlocking does. Returns nullopt if it has been rejected.
   std::optional<SendCall> PrepareAsync(const std::shared_ptr<AsyncSend>& send, SendOptions&& options,

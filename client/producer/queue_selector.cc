@@ -35,7 +35,15 @@ std::optional<size_t> QueueRotation::Next(const std::vector<MessageQueue>& queue
 }
 
 size_t QueueIndexOfKey(std::string_view key, size_t queue_count) {
-  const int64_t remainder = int64_t{JavaStringHash(key)} % static_cast<int64_t>(queue_count);
+  return QueueIndexOfHash(JavaStringHash(key), queue_count);
+}
+
+std::optional<int32_t> HashOfKey(std::string_view key) {
+  return key.empty() ? std::nullopt : std::optional(JavaStringHash(key));
+}
+
+size_t QueueIndexOfHash(int32_t hash, size_t queue_count) {
+  const int64_t remainder = int64_t{hash} % static_cast<int64_t>(queue_count);
   return static_cast<size_t>(remainder < 0 ? -remainder : remainder);
 }
 

@@ -40,6 +40,9 @@ class QueueRotation final {
 
 // Matches Java's SelectMessageQueueByHash: abs(key.hashCode() % queue_count).
 size_t QueueIndexOfKey(std::string_view key, size_t queue_count);
+// Its two steps. An empty key has no hash.
+std::optional<int32_t> HashOfKey(std::string_view key);
+size_t QueueIndexOfHash(int32_t hash, size_t queue_count);
 
 // Selects the queue for an idempotency key from a hash ring, which must not be empty. The key keeps its
 // replica group when queue counts change or other groups leave (rendezvous hashing). Producers of different

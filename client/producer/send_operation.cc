@@ -28,8 +28,8 @@ SendStatus SendStatusOf(int32_t code) {
 }  // namespace
 
 const MessageQueue& Sender::Operation::QueueOfKey(const std::vector<MessageQueue>& ring) const {
-  const std::string& key = target.sharding_key;
-  return message.has_lite_topic ? QueueOfLiteTopic(key, ring) : ring[QueueIndexOfKey(key, ring.size())];
+  if (!target.lite_topic.empty()) return QueueOfLiteTopic(target.lite_topic, ring);
+  return ring[QueueIndexOfHash(target.key_hash.value_or(0), ring.size())];
 }
 
 Status Sender::Operation::CheckPin(const TopicRoute& current) {
@@ -50,7 +50,7 @@ Status Sender::Operation::CheckPin(const TopicRoute& current) {
     // The queue count may have changed. The window covers all queues of the replica group.
     pinned->queue_id %= queue_count;
     const MessageQueue& of_key = QueueOfKey(ring);
-    if (!target.sharding_key.empty() && of_key.broker_name == broker) pinned->queue_id = of_key.queue_id;
+    if (target.key_hash && of_key.broker_name == broker) pinned->queue_id = of_key.queue_id;
   }
   return {};
 }

@@ -62,9 +62,9 @@ void RecordQueue::Push(SendRecord&& record, std::string_view entry) {
 void RecordQueue::Restore(RecordList list) {
   size_ += list.records.size();
   bytes_ += list.entries.size();
-  const uint64_t serial = list.records.front().serial();
+  const uint64_t serial = list.records.front().serial;
   const auto later =
-      std::ranges::find_if(chunks_, [&](Chunk& chunk) { return chunk.front().serial() > serial; });
+      std::ranges::find_if(chunks_, [&](Chunk& chunk) { return chunk.front().serial > serial; });
   chunks_.insert(later, {std::move(list)});
 }
 

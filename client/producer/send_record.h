@@ -2,6 +2,7 @@
 // The form in which sends wait in a producer (decision 0183). Threads: one at a time.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -40,28 +41,28 @@ struct RecordExtras {
 };
 
 // One send. Unless it is `solo`, its message exists only as a batch entry, and is rebuilt if the send fails.
+// It is moved three times and read on three cores, so its size is much of the cost of a send.
 struct SendRecord {
   std::unique_ptr<SoloSend> solo{};
-  Duration timeout{0};
   OrderedKey* key = nullptr;  // Null unless the send is ordered.
-  std::string sharding_key{};
+  std::chrono::duration<int32_t, std::milli> timeout{0};
+  std::optional<int32_t> key_hash{};
 
   // Unused if the send is `solo`.
+  uint32_t charged_bytes = 0;
+  AsyncBudget::Share* share = nullptr;
   SendCallback callback{};
-  AsyncBudget::Charge charge{};
   std::unique_ptr<RecordExtras> extras{};  // May be null.
   bool wait_store_ok = true;
+
+  // Set by the accumulator.
   uint8_t id_bytes = 0;
   uint32_t entry_bytes = 0;
   size_t entry_begin = 0;  // In its RecordList.
-
-  // Set by the accumulator.
   MonoTime admitted{};
-  PendingSends::Token pending{};
-  uint64_t turn = 0;  // The number of the send within `key`.
+  uint64_t serial = 0;  // From PendingSends, so it increases in call order.
+  uint64_t turn = 0;    // The number of the send within `key`.
 
-  // Increases in call order.
-  uint64_t serial() const { return pending.get_deleter().serial; }
   bool has_idempotency_key() const {
     return solo ? solo->message.has_idempotency_key : extras && !extras->idempotency_key.empty();
   }

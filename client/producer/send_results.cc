@@ -26,7 +26,11 @@ class ResultCursor final {
   SendRecord& Next(Result<SendResult>& result) {
     const size_t index = next_++;
     SendRecord& send = sends_->records[index];
-    result = ended_.result;
+    if (result.ok() && ended_.result.ok()) {
+      *result = *ended_.result;
+    } else {
+      result = ended_.result;
+    }
     if (!result.ok()) return send;
     result->message_id = IdOf(send, sends_->EntryOf(send));
     result->offset_message_id = TakeId(offset_ids_, next_offset_id_);
@@ -80,8 +84,8 @@ class Callbacks final {
     const std::shared_ptr<AsyncBudget> budget = std::move(budget_);
     AsyncBudget::Charge sum;
     for (const SendRecord& send : results_.sends().records) {
-      if (sum.count > 0 && sum.share != send.charge.share) budget->Release(std::exchange(sum, {}));
-      sum = {send.charge.share, sum.count + 1, sum.bytes + send.charge.bytes};
+      if (sum.count > 0 && sum.share != send.share) budget->Release(std::exchange(sum, {}));
+      sum = {send.share, sum.count + 1, sum.bytes + send.charged_bytes};
     }
     budget->Release(sum);
   }
@@ -141,7 +145,7 @@ void Observe(const SendContext& context, const ResultCursor& results) {
 void DeliverResults(const SendContext& context, const std::string& topic, std::shared_ptr<RecordList> sends,
                     RequestResult ended) {
   const size_t count = sends->records.size();
-  for (SendRecord& send : sends->records) send.pending.reset();
+  for (const SendRecord& send : sends->records) context.pending->Remove(send.serial);
   ResultCursor results(std::move(sends), std::move(ended));
   if (context.observer) Observe(context, results);
   context.callbacks->Dispatch([callbacks = std::make_unique<Callbacks>(

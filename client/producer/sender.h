@@ -45,7 +45,8 @@ using SelectorThread = std::function<void(Task)>;
 // Selects a message's queue. At most one of queue, key and selector is set; by default the sender chooses.
 struct SendTarget {
   std::optional<MessageQueue> queue;
-  std::string sharding_key;
+  std::optional<int32_t> key_hash;  // Of the sharding key or the lite topic.
+  std::string lite_topic;
   QueueSelector selector;
   std::shared_ptr<const Message> message;  // Passed to the selector.
   SelectorThread selector_thread;          // Set if there is a selector.
@@ -54,7 +55,7 @@ struct SendTarget {
   std::optional<MessageQueue> first_queue{};  // For a send that can use any queue, the one to try first.
 
   // Whether the application chooses the queue.
-  bool has_fixed_queue() const { return queue || !sharding_key.empty() || selector; }
+  bool has_fixed_queue() const { return queue || key_hash || selector; }
 };
 
 // Sends messages for one producer group: resolves the route, selects a queue and retries until the deadline.

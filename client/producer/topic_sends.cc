@@ -88,7 +88,10 @@ OutgoingMessage MessageOf(const std::shared_ptr<SendRequest>& request, const Sen
 }  // namespace
 
 TopicSends::TopicSends(SendContext& context, std::string name)
-    : context_(context), name_(std::move(name)), qualified_name_(context.name_space.Qualify(name_)) {}
+    : context_(context),
+      name_(std::move(name)),
+      qualified_name_(context.name_space.Qualify(name_)),
+      name_error_(CheckMessageTopic(name_)) {}
 
 void TopicSends::Add(RecordList& list) {
   const MonoTime now = context_.Now();
@@ -106,14 +109,15 @@ void TopicSends::Add(SendRecord&& send, std::string_view entry, MonoTime now) {
     Block(send, send.solo->error, OrderedKeys::When::kAlways);
     if (key->request != nullptr) context_.sender->Abort(key->request->operation.lock(), send.solo->error);
   }
-  Flush();
+  // It must not overtake messages that only wait for a fuller batch.
+  if (send.solo->blocking || context_.options.batch_linger > Millis(0)) Flush();
   if (!send.solo->blocking || !MayRelease(send, nullptr) || !ErrorOf(send, unrouted_, send.admitted).ok())
     return Place(std::move(send), entry, now);
   if (key == nullptr) {
     SoloSend& solo = *send.solo;
     return context_.sender->Begin(
         Sender::NewSend(std::move(solo.message), std::move(solo.target), send.timeout, std::move(solo.done)),
-        std::move(send.pending));
+        context_.pending->TokenOf(send.serial));
   }
   const auto request = std::make_shared<SendRequest>();
   request->lane = &LaneOf(send, entry);
@@ -133,12 +137,13 @@ SendLane& TopicSends::LaneOf(const SendRecord& send, std::string_view entry) {
   const auto& ring = route_->hash_ring;
   if (send.extras && send.extras->queue) return LaneOf(*send.extras->queue);
   if (send.solo) {
-    if (send.solo->target.queue) return LaneOf(*send.solo->target.queue);
-    if (send.solo->target.selector) return selected_;
-    if (send.solo->message.has_lite_topic) return LaneOf(QueueOfLiteTopic(send.sharding_key, ring));
+    const SendTarget& target = send.solo->target;
+    if (target.queue) return LaneOf(*target.queue);
+    if (target.selector) return selected_;
+    if (!target.lite_topic.empty()) return LaneOf(QueueOfLiteTopic(target.lite_topic, ring));
   }
-  if (!send.sharding_key.empty()) {
-    const size_t index = QueueIndexOfKey(send.sharding_key, ring.size());
+  if (send.key_hash) {
+    const size_t index = QueueIndexOfHash(*send.key_hash, ring.size());
     if (ring_lanes_[index] == nullptr) ring_lanes_[index] = &LaneOf(ring[index]);
     return *ring_lanes_[index];
   }
@@ -157,7 +162,7 @@ void TopicSends::Place(SendRecord&& send, std::string_view entry, MonoTime now) 
   const MonoTime deadline = TimeoutBegan(send, lane) + send.timeout;
   sweep_at_ = std::min(sweep_at_, deadline > now ? deadline : now + send.timeout);
   if (!lane.sends.empty() && !CanShareRequest(lane.sends.back(), send))
-    lane.flush_before = std::max(lane.flush_before, send.serial());
+    lane.flush_before = std::max(lane.flush_before, send.serial);
   lane.sends.Push(std::move(send), entry);
   Activate(lane);
 }
@@ -169,7 +174,8 @@ MonoTime TopicSends::TimeoutBegan(const SendRecord& send, const SendLane& lane) 
 Status TopicSends::ErrorOf(const SendRecord& send, const SendLane& lane, MonoTime now) const {
   if (send.key != nullptr && send.turn != send.key->completed) return {};
   if (send.solo && !send.solo->error.ok()) return send.solo->error;
-  if (send.serial() >= context_.closed_from) return ProducerClosedError();
+  if (!name_error_.ok()) return name_error_;
+  if (send.serial >= context_.closed_from) return ProducerClosedError();
   if (context_.cancelled) return SendCancelledError().WithPersisted(Persisted::kNo);
   if (send.key != nullptr && send.key->blocked) return context_.keys->Check(*send.key);
   return now < TimeoutBegan(send, lane) + send.timeout ? Status() : ExpiredError(lane.link->error);
@@ -195,7 +201,7 @@ void TopicSends::Sweep() {
 
 void TopicSends::Flush() {
   for (SendLane* lane : active_) {
-    if (!lane->sends.empty()) lane->flush_before = lane->sends.back().serial() + 1;
+    if (!lane->sends.empty()) lane->flush_before = lane->sends.back().serial + 1;
   }
   Pump();
 }
@@ -240,7 +246,7 @@ void TopicSends::Pump() {
   // Each pass lets every lane send once, oldest first, so that lanes share the window of their link.
   for (bool released = true; released;) {
     std::erase_if(active_, [](SendLane* lane) { return !(lane->active = !lane->sends.empty()); });
-    std::ranges::sort(active_, {}, [](SendLane* lane) { return lane->sends.front().serial(); });
+    std::ranges::sort(active_, {}, [](SendLane* lane) { return lane->sends.front().serial; });
     released = false;
     // A request that fails immediately can add a lane.
     for (size_t i = 0; i < active_.size(); ++i) released |= Release(*active_[i], now);
@@ -307,7 +313,7 @@ bool TopicSends::IsBatchReady(SendLane& lane, const SendLink& link, MonoTime now
   const bool spreads = &lane == &any_queue_ && linger == Duration::zero();
   const size_t batches = spreads ? route_->publish_queues.size() : 1;
   const SendRecord& first = lane.sends.front();
-  if (lane.sends.bytes() >= batches * BatchBytesMax(lane) || first.serial() < lane.flush_before) return true;
+  if (lane.sends.bytes() >= batches * BatchBytesMax(lane) || first.serial < lane.flush_before) return true;
   if (spreads && round_requests_ > 0) return true;
   if (now >= first.admitted + linger) return link.window.requests() < kPartialRequestsMax;
   WakeAt(first.admitted + linger);
@@ -362,7 +368,7 @@ void TopicSends::Begin(const std::shared_ptr<SendRequest>& request, const Messag
   if (first.solo) {
     target = std::move(first.solo->target);
   } else if (request->sends.records.size() == 1) {
-    target.sharding_key = first.sharding_key;
+    target.key_hash = first.key_hash;
     if (first.extras) target.queue = first.extras->queue;
   } else if (request->lane->queue) {
     target.queue = request->lane->queue;
@@ -390,8 +396,8 @@ void TopicSends::Begin(const std::shared_ptr<SendRequest>& request, const Messag
 
 Duration TopicSends::FailoverTimeOf(const SendRecord& send) const {
   const ProducerOptions& options = context_.options;
-  return send.timeout == options.async_timeout ? std::min(options.send_timeout, options.async_timeout)
-                                               : send.timeout;
+  if (send.timeout != options.async_timeout) return send.timeout;
+  return std::min(options.send_timeout, options.async_timeout);
 }
 
 void TopicSends::OnDelayed(SendRequest& request, const Status& cause) {
@@ -436,7 +442,7 @@ void TopicSends::OnResult(const std::shared_ptr<SendRequest>& request, Result<Se
   }
   PumpSoon();
   if (SendRecord& first = list.records.front(); first.solo) {
-    first.pending.reset();
+    context_.pending->Remove(first.serial);
     return first.solo->done(std::move(result));
   }
   DeliverResults(context_, name_, {request, &list},
@@ -470,7 +476,7 @@ void TopicSends::OnFailure(SendRequest& request, const Status& error) {
   if (request.ring_version != ring_version_) {
     for (SendRecord& send : again.records) strays_.Append(std::move(send), again.EntryOf(send));
   } else if (!again.records.empty()) {
-    request.lane->flush_before = std::max(request.lane->flush_before, again.records.back().serial() + 1);
+    request.lane->flush_before = std::max(request.lane->flush_before, again.records.back().serial + 1);
     request.lane->sends.Restore(std::move(again));
     Activate(*request.lane);
   }
@@ -483,7 +489,7 @@ void TopicSends::Block(const SendRecord& send, const Status& cause, OrderedKeys:
   if (cause.code() == StatusCode::kCancelled) return;
   context_.log->Warn("a failed send has blocked its key until Producer::ResumeKey",
                      {{"topic", name_},
-                      {"key", Printable(send.sharding_key)},
+                      {"key", Printable(send.key->sharding_key)},
                       {"reason", StatusCodeName(cause.code())},
                       {"detail", cause.text()}});
 }
@@ -499,7 +505,7 @@ void TopicSends::Fail(SendRecord&& send, std::string_view entry, const Status& e
     context_.keys->Leave(*key);  // Before the completion, so that the application can resume the key.
   }
   if (send.solo) {
-    send.pending.reset();
+    context_.pending->Remove(send.serial);
     return std::exchange(send.solo, {})->done(error);
   }
   failed_error_ = error;

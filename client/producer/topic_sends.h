@@ -116,7 +116,8 @@ class TopicSends final {
   SendContext& context_;
   const std::string name_;
   const std::string qualified_name_;
-  RoutePtr route_;  // Null while it is unknown or has no writable queue.
+  const Status name_error_;  // Checked here once, rather than for each message.
+  RoutePtr route_;           // Null while it is unknown or has no writable queue.
   uint64_t ring_version_ = 0;
 
   std::map<std::string, SendLink> links_;  // Keyed by broker name.
