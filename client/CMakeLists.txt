@@ -38,7 +38,6 @@ orbitmq_module(NAME client
     producer/accumulator.cc
     producer/async_budget.cc
     producer/async_sends.cc
-    producer/broker_health.cc
     producer/ordered_keys.cc
     producer/pending_requests.cc
     producer/pending_sends.cc

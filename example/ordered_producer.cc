@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Sends the entries of several accounts asynchronously. Those of each account are stored in order and, if the
-// topic has a dedup.window, exactly once, even if an outage outlasts the producer's own retries.
+// Sends the entries of several accounts asynchronously and in order, through outages of any length. Each is
+// stored exactly once if the topic's dedup.window is longer than the outage:
+//
+//   mqadmin updateTopic -c DefaultCluster -t Ledger -a +dedup.window=3600
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -11,7 +13,7 @@
 #include "orbitmq/producer.h"
 
 int main(int argc, char** argv) {
-  std::vector<orbitmq::Message> failed;  // Outlives the producer, whose callbacks use it.
+  std::vector<orbitmq::SendOutcome> failed;  // Outlives the producer, whose callbacks use it.
   orbitmq::ProducerOptions options;
   options.client.namesrv_addr = argc > 1 ? argv[1] : "127.0.0.1:9876";
   options.group = "bookkeeping";
@@ -25,15 +27,19 @@ int main(int argc, char** argv) {
   const auto send = [&](orbitmq::Message entry) {
     const std::string account = entry.keys.front();
     producer->SendAsync(std::move(entry), {.sharding_key = account}, [&](orbitmq::SendOutcome sent) {
-      for (orbitmq::Message& message : sent.messages) failed.push_back(std::move(message));
+      if (!sent.ok()) failed.push_back(std::move(sent));
     });
   };
   // No callback runs after Flush, so `failed` needs no lock.
   const auto recover = [&] {
-    for (int round = 0; round < 10 && producer->Flush(std::chrono::hours(1)).ok(); ++round) {
+    while (producer->Flush(std::chrono::hours(24)).ok()) {
       if (failed.empty()) return true;
-      for (const auto& entry : failed) (void)producer->ResumeKey(entry.topic, entry.keys.front());
-      for (auto& entry : std::exchange(failed, {})) send(std::move(entry));
+      for (const orbitmq::SendOutcome& sent : failed) {
+        const bool blocked = sent.status().code() == orbitmq::StatusCode::kFailedPrecondition;
+        if (!blocked && !sent.status().retriable()) return false;  // Such as an invalid message.
+        (void)producer->ResumeKey("Ledger", sent.messages[0].keys[0]);
+      }
+      for (orbitmq::SendOutcome& sent : std::exchange(failed, {})) send(std::move(sent.messages[0]));
     }
     return false;
   };
@@ -42,9 +48,12 @@ int main(int argc, char** argv) {
     send({.topic = "Ledger",
           .body = "entry " + std::to_string(i),
           .keys = {"account-" + std::to_string(i % 8)}});
-    if (producer->Statistics().blocked_keys > 0 && !recover()) return 1;
+    if (producer->Statistics().blocked_keys > 0 && !recover()) break;
   }
-  if (!recover()) return 1;
+  if (!recover()) {
+    for (const auto& sent : failed) std::fprintf(stderr, "%s\n", sent.status().ToString().c_str());
+    return 1;
+  }
   std::printf("%d entries are stored\n", count);
   return 0;
 }

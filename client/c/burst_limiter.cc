@@ -12,7 +12,7 @@ namespace {
 
 // One-way sends have no callback that could wake a caller, so it polls.
 constexpr Millis kBacklogPoll{5};
-constexpr int kPollsWithoutProgressMax = 40;
+constexpr int kPollsMax = 40;
 
 void SleepUntilNextPoll() {
   Mutex mutex;
@@ -26,16 +26,19 @@ void SleepUntilNextPoll() {
 void BurstLimiter::Pace(const std::function<size_t()>& memory_bytes) {
   // Memory is released only when later callbacks start.
   if (HandleCallbackScope::Inside(this)) return;
-  int idle_polls = 0;
-  for (size_t bytes = memory_bytes(); bytes >= kPacedBytes;) {
+  bool moved = false;
+  int polls = 0;
+  for (size_t bytes = memory_bytes(); bytes >= kPacedBytes; ++polls) {
     if (stalled_) return;
-    SleepUntilNextPoll();
-    const size_t before = std::exchange(bytes, memory_bytes());
-    idle_polls = bytes < before ? 0 : idle_polls + 1;
-    if (idle_polls == kPollsWithoutProgressMax) {
+    if (polls == kPollsMax) {
+      if (moved) return;
       ++stall_count_;
       stalled_ = true;
+      return;
     }
+    SleepUntilNextPoll();
+    const size_t before = std::exchange(bytes, memory_bytes());
+    moved |= bytes < before;
   }
   if (stalled_) stalled_ = false;
 }

@@ -24,8 +24,8 @@ class BurstLimiter final : public std::enable_shared_from_this<BurstLimiter> {
   // The producer's budget. The rest of it fills up only during an outage.
   static constexpr size_t kBudgetBytes = 4 * kPacedBytes;
 
-  // Call before each send. Waits until `memory_bytes` returns less than kPacedBytes. If it stops falling for
-  // 200 ms, this and later calls return without waiting, until the backlog moves again.
+  // Call before each send. Waits until `memory_bytes` returns less than kPacedBytes, for at most 200 ms.
+  // If it has not fallen by then, later calls return without waiting, until the backlog moves again.
   void Pace(const std::function<size_t()>& memory_bytes);
 
   // Returns the callback for a send that starts now. `callback` may be empty.

@@ -335,6 +335,7 @@ void AssignedQueues::CommitAll(Completion<Done> done) { PersistTwice(Snapshot(),
 void AssignedQueues::Close(Completion<Done> done) {
   const std::vector<QueuePtr> queues = Snapshot();
   for (const QueuePtr& queue : queues) queue->Drop();
+  closed_queues_.insert(closed_queues_.end(), queues.begin(), queues.end());
   queues_.clear();
   reset_check_timer_.Cancel();
   PublishAssignment();
@@ -343,10 +344,16 @@ void AssignedQueues::Close(Completion<Done> done) {
 
 // See ConsumerQueue::ConfirmedCommit.
 void AssignedQueues::PersistTwice(const std::vector<QueuePtr>& queues, Completion<Done> done) {
-  PersistAll(queues, [weak = Weak(), queues, done = std::move(done)](Result<Done>) mutable {
+  // A response may arrive after the consumer is gone, and must not find a queue that has outlived its owner.
+  const std::vector<std::weak_ptr<ConsumerQueue>> watched(queues.begin(), queues.end());
+  PersistAll(queues, [weak = Weak(), watched, done = std::move(done)](Result<Done>) mutable {
     const auto self = weak.lock();
     if (!self || self->member_.phase() == MemberPhase::kClosed) return done(Done{});
-    PersistAll(queues, std::move(done));
+    std::vector<QueuePtr> left;
+    for (const auto& queue : watched) {
+      if (QueuePtr alive = queue.lock()) left.push_back(std::move(alive));
+    }
+    PersistAll(left, std::move(done));
   });
 }
 

@@ -111,6 +111,7 @@ class AssignedQueues final : public ConsumerQueueOwner {
   std::vector<Completion<Done>> start_offset_waiters_;
   Timer start_offset_timer_;
   std::map<MessageQueue, QueuePtr> queues_;
+  std::vector<QueuePtr> closed_queues_;  // Kept for their last commits.
   // Broadcasting only: this member's offsets for queues that have left the route, for example because their
   // broker is down. Initialized from the offset file.
   std::map<MessageQueue, int64_t> saved_offsets_;

@@ -14,6 +14,12 @@ constexpr size_t kInboxBytesKept = size_t{1} << 20;
 
 }  // namespace
 
+void Accumulator::Start(Sender& sender) {
+  context_.sender = &sender;
+  const MutexLock lock(mutex_);
+  lingers_ = context_.options.batch_linger > Millis(0);
+}
+
 void Accumulator::Add(const Message& message, SendRecord&& send) {
   {
     const MutexLock lock(mutex_);
@@ -120,6 +126,7 @@ void Accumulator::CancelAll() {
 void Accumulator::Close() {
   CancelAll();
   StopAccepting();
+  topics_.clear();  // Cancels their timers, because any thread may destroy this object.
   context_.sender = nullptr;
 }
 

@@ -28,7 +28,7 @@ class Accumulator final : public std::enable_shared_from_this<Accumulator> {
   void AddSolo(const std::string& topic, SendRecord&& send);
 
   // `sender` must stay alive until Close.
-  void Start(Sender& sender) { context_.sender = &sender; }
+  void Start(Sender& sender);
   // Ends the wait for fuller batches, and makes all added sends pending.
   void Flush();
   // The same, except that the messages of other topics continue to wait.
@@ -58,7 +58,8 @@ class Accumulator final : public std::enable_shared_from_this<Accumulator> {
   Mutex mutex_;
   Inbox inbox_ ORBITMQ_GUARDED_BY(mutex_);
   Wake wake_ ORBITMQ_GUARDED_BY(mutex_) = Wake::kNever;  // When the loop will drain the inbox.
-  bool lingers_ ORBITMQ_GUARDED_BY(mutex_) = context_.options.batch_linger > Millis(0);
+  // False before Start, because a timer could fire ahead of the task that calls it.
+  bool lingers_ ORBITMQ_GUARDED_BY(mutex_) = false;
   Timer linger_ ORBITMQ_GUARDED_BY(mutex_);
   // Those of the last message. The next one reuses their memory.
   std::string id_ ORBITMQ_GUARDED_BY(mutex_);

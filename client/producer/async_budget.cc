@@ -48,10 +48,11 @@ void AsyncBudget::SetRoute(const std::string& topic, const RoutePtr& route) {
 }
 
 bool AsyncBudget::Fits(const Charge& charge, Wake wake) const {
-  if (count_ == 0) return true;
+  const size_t held = charge.share->bytes;
+  // However large it is, a destination's only send must not wait for the backlogs of the others.
+  if (held == 0) return count_ < count_max_ && bytes_ <= bytes_max_;
   const bool margin = wake == Wake::kIfAnEighthIsFree;
   const size_t free = bytes_max_ - std::min(bytes_, bytes_max_);
-  const size_t held = charge.share->bytes;
   return count_ + (margin ? count_ / 8 : 0) < count_max_ && charge.bytes <= free &&
          (held + (margin ? held / 8 : 0)) / kShareToFreeBytes <= free - charge.bytes;
 }

@@ -55,8 +55,8 @@ class AsyncBudget final {
     Charge charge_;
   };
 
-  // Charges a send whose first message is `message`. One that is larger than the entire budget is admitted
-  // when nothing else is in flight. Otherwise waits behind the earlier sends of its destination, and returns
+  // Charges a send whose first message is `message`. If its destination has no other send, it may
+  // exceed the budget. Otherwise waits behind the earlier sends of its destination, and returns
   // nullopt if nothing is released for `stall_timeout`. Only application threads may pass a positive timeout.
   std::optional<Charge> Acquire(const Message& message, const SendOptions& options, size_t bytes,
                                 Duration stall_timeout = {});

@@ -92,9 +92,10 @@ AsyncSends::Admission AsyncSends::Acquire(const Request& request) {
       StatusCode::kBusy,
       waits
           ? "timed out waiting for capacity: none of the sends in flight has completed"
-          : StrCat("the limit of ", options_.async_count_max, " sends or ", MessageBytesMax(options_.client),
-                   " bytes in flight, or this destination's share of the bytes, is reached; reduce the send "
-                   "rate, or let sends wait (ProducerOptions::when_full)"));
+          : StrCat(
+                "the sends in flight have reached async_count_max (", options_.async_count_max,
+                ") or their topic's share of memory_bytes_max (", options_.client.memory_bytes_max,
+                "); raise the limit, reduce the send rate, or let sends wait (ProducerOptions::when_full)"));
   return busy.WithRetriable(true).WithPersisted(Persisted::kNo);
 }
 

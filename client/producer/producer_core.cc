@@ -264,7 +264,17 @@ std::optional<ProducerCore::SendCall> ProducerCore::PrepareAsync(const std::shar
   return std::nullopt;
 }
 
+SendCallback ProducerCore::FailureLogger() const {
+  // The log outlives the callbacks, because CallbackThread and its jobs hold it.
+  return [log = log_.get()](const SendOutcome& sent) {
+    if (sent.ok()) return;
+    log->Warn("an asynchronous send without a callback failed",
+              {{"reason", StatusCodeName(sent.status().code())}, {"detail", sent.status().text()}});
+  };
+}
+
 void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallback&& callback) {
+  if (!callback) callback = FailureLogger();
   ClientObserver::SendStates observed = async_.BeforeSend({{&message, 1}});
   const bool solo = !IsBatchable(message, options);
   const Millis timeout = TimeoutOf(options, options_.async_timeout);
@@ -290,6 +300,7 @@ void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallb
 }
 
 void ProducerCore::SendBatchAsync(std::vector<Message> messages, SendOptions options, SendCallback callback) {
+  if (!callback) callback = FailureLogger();
   ClientObserver::SendStates observed = async_.BeforeSend({messages});
   const auto admission = async_.Admit({messages, options, TimeoutOf(options, options_.async_timeout)});
   const auto send = std::make_shared<AsyncSend>(Message(), std::move(callback));

@@ -133,6 +133,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   Status CheckOrderable(const OrderedKey* key, const SendTarget& target) const;
   // Observes a blocking send, and gives it its place in the order.
   void PrepareBlocking(std::span<Message> messages, SendCall& call);
+  SendCallback FailureLogger() const;
   // Whether a message may share a request. It is then valid, except perhaps for its topic.
   bool IsBatchable(const Message& message, const SendOptions& options) const;
   // Does for an asynchronous solo send what PrepareBlocking does. Returns nullopt if it has been rejected.

@@ -55,7 +55,7 @@ Status CheckProducerOptions(const ProducerOptions& options) {
     const int64_t linger_max = std::min(kBatchLingerMax, timeout - Millis(1)).count();
     const Status linger =
         CheckRanges("ProducerOptions", {{"batch_linger (ms)", options.batch_linger.count(), 0, linger_max}});
-    if (!linger.ok()) return linger;
+    if (!linger.ok()) return linger.Annotate("the linger time must be below send_timeout and async_timeout");
   }
   if (options.async_count_max == 0) {
     return {StatusCode::kInvalidArgument, "ProducerOptions::async_count_max must be at least 1"};

@@ -97,7 +97,7 @@ Status Sender::Operation::Describe(const Status& error, MonoTime now) {
     failed_brokers.insert(last_broker);
     std::string brokers;
     for (const std::string& broker : failed_brokers) StrAppend(brokers, brokers.empty() ? "" : ",", broker);
-    const auto elapsed = std::chrono::duration_cast<Millis>(now - began);
+    const auto elapsed = std::chrono::duration_cast<Millis>(now - began.value_or(now));
     // The broker uses the same code for other invalid messages, so match on the text.
     if (error.text().find("body length limit") != std::string::npos) {
       status = status.Annotate(

@@ -23,7 +23,7 @@ struct Sender::Operation {
   // The time that is divided among the brokers for one attempt each, if it is less than the timeout.
   Duration failover_time = Duration::max();
   MonoTime deadline;
-  MonoTime began;
+  std::optional<MonoTime> began;  // When the timeout started. By default, in Sender::Begin.
   Completion<SendResult> done;
   UniqueFunction<void(const Status& cause)> on_delayed;  // Optional. Called whenever the send has to wait.
   PendingSends::Token pending;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/producer/send_record.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/message/message_properties.h"
@@ -43,7 +42,7 @@ void RecordQueue::Pop() {
   if (++first.popped == first.list.records.size()) chunks_.pop_front();
 }
 
-void RecordQueue::Push(SendRecord&& record, std::string_view entry) {
+void RecordQueue::Push(SendRecord&& send, std::string_view entry) {
   const RecordList* last = chunks_.empty() ? nullptr : &chunks_.back().list;
   if (last == nullptr || last->records.size() >= kChunkRecordsMax ||
       last->entries.size() + entry.size() > kChunkBytes) {
@@ -56,16 +55,18 @@ void RecordQueue::Push(SendRecord&& record, std::string_view entry) {
   }
   ++size_;
   bytes_ += entry.size();
-  chunks_.back().list.Append(std::move(record), entry);
+  chunks_.back().list.Append(std::move(send), entry);
 }
 
 void RecordQueue::Restore(RecordList list) {
-  size_ += list.records.size();
-  bytes_ += list.entries.size();
-  const uint64_t serial = list.records.front().serial;
-  const auto later =
-      std::ranges::find_if(chunks_, [&](Chunk& chunk) { return chunk.front().serial > serial; });
-  chunks_.insert(later, {std::move(list)});
+  RecordList merged;
+  for (SendRecord& send : list.records) {
+    for (; !empty() && front().serial < send.serial; Pop()) merged.Append(std::move(front()), front_entry());
+    merged.Append(std::move(send), list.EntryOf(send));
+  }
+  size_ += merged.records.size();
+  bytes_ += merged.entries.size();
+  chunks_.push_front({std::move(merged)});
 }
 
 }  // namespace orbitmq::client

@@ -26,7 +26,7 @@ struct SoloSend {
   SendTarget target{};
   Status
       error{};  // If set, an ordered send was rejected at the call. It has no message, and fails in its turn.
-  bool blocking = false;     // Its caller waits, so it skips the backlog of other keys.
+  bool blocking = false;     // Its caller waits, so it is not paced.
   bool over_budget = false;  // No memory is reserved for this rejected send, so it must not wait.
   OrderedKeys::When blocks_key = OrderedKeys::When::kAlways;  // If it fails without storing anything.
 };
@@ -85,7 +85,7 @@ BatchEntry DecodeOwnEntry(std::string_view entry);
 // The message id in the entry of a record that is not `solo`.
 std::string_view IdOf(const SendRecord& record, std::string_view entry);
 
-// A FIFO queue of sends that frees its memory as it drains.
+// A queue of sends in call order that frees its memory as it drains.
 class RecordQueue final {
  public:
   bool empty() const { return size_ == 0; }
@@ -98,8 +98,9 @@ class RecordQueue final {
   std::string_view front_entry() { return chunks_.front().list.EntryOf(front()); }
   void Pop();
 
-  void Push(SendRecord&& record, std::string_view entry);
-  // Puts back sends that were popped one after the other, ahead of all later ones. `list` must not be empty.
+  // `send` must be later than all others.
+  void Push(SendRecord&& send, std::string_view entry);
+  // Puts back sends, each in its place. `list` must not be empty.
   void Restore(RecordList list);
 
  private:

@@ -73,7 +73,6 @@ class Callbacks final {
     const SendCallback callback = std::move(send.callback);
     const std::unique_ptr<RecordExtras> extras = std::move(send.extras);
     const OrderedKeys::CallbackScope scope(extras ? std::move(extras->ticket) : nullptr);
-    if (!callback) return;
     if (!outcome_.ok()) HandBack(send, extras.get());
     callback(std::move(outcome_));
   }

@@ -65,8 +65,8 @@ Sender::OperationPtr Sender::NewSend(OutgoingMessage message, SendTarget target,
 
 void Sender::Begin(OperationPtr op, PendingSends::Token pending) {
   DCHECK_ON(instance_.loop());
-  op->began = instance_.Now();
-  op->deadline = op->began + op->timeout;
+  if (!op->began) op->began = instance_.Now();
+  op->deadline = *op->began + op->timeout;
   op->pending = std::move(pending);
   op->serial = next_serial_++;
   op->index = operations_.size();

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "client/message/outgoing_message.h"
-#include "client/producer/broker_health.h"
 #include "client/producer/pending_sends.h"
 #include "client/producer/queue_selector.h"
 #include "client/runtime/client_instance.h"

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <queue>
 #include <unordered_set>
 #include <utility>
 
@@ -25,8 +26,8 @@ constexpr Duration kSilenceMax = std::chrono::milliseconds(250);
 // A sweep touches every waiting send. These pauses keep it to a small part of the loop's time.
 constexpr Duration kSweepPauseMin = std::chrono::milliseconds(10);
 constexpr Duration kSweepPausePerSend = std::chrono::microseconds(1);
-// When a batch runs out of time, so do its sends with less than this much more.
-constexpr Duration kExpiryGranularity = std::chrono::milliseconds(100);
+// A batch has the deadline of its first send, which costs the others at most this fraction of their timeout.
+constexpr int kTimeoutToAgeSpread = 32;
 
 // Whether an ordered send may leave now, as part of `request`.
 bool MayRelease(const SendRecord& send, const SendRequest* request) {
@@ -113,6 +114,9 @@ void TopicSends::Add(SendRecord&& send, std::string_view entry, MonoTime now) {
   if (send.solo->blocking || context_.options.batch_linger > Millis(0)) Flush();
   if (!send.solo->blocking || !MayRelease(send, nullptr) || !ErrorOf(send, unrouted_, send.admitted).ok())
     return Place(std::move(send), entry, now);
+  // It skips the backlog, unless that may include earlier sends of its key or queue.
+  const bool follows = key == nullptr && !active_.empty() && (!route_ || send.solo->target.has_fixed_queue());
+  if (follows && !LaneOf(send, entry).sends.empty()) return Place(std::move(send), entry, now);
   if (key == nullptr) {
     SoloSend& solo = *send.solo;
     return context_.sender->Begin(
@@ -139,6 +143,8 @@ SendLane& TopicSends::LaneOf(const SendRecord& send, std::string_view entry) {
   if (send.solo) {
     const SendTarget& target = send.solo->target;
     if (target.queue) return LaneOf(*target.queue);
+    if (const auto& earlier = send.solo->message.earlier_queue; earlier && !send.key_hash)
+      return LaneOf({qualified_name_, earlier->broker_name, earlier->queue_id});
     if (target.selector) return selected_;
     if (!target.lite_topic.empty()) return LaneOf(QueueOfLiteTopic(target.lite_topic, ring));
   }
@@ -168,6 +174,7 @@ void TopicSends::Place(SendRecord&& send, std::string_view entry, MonoTime now) 
 }
 
 MonoTime TopicSends::TimeoutBegan(const SendRecord& send, const SendLane& lane) {
+  if (send.solo && send.solo->blocking && send.key == nullptr) return send.admitted;
   return std::max(send.admitted, lane.link->progress_at);
 }
 
@@ -183,18 +190,27 @@ Status TopicSends::ErrorOf(const SendRecord& send, const SendLane& lane, MonoTim
 
 void TopicSends::Sweep() {
   const MonoTime now = context_.Now();
-  std::vector<RecordQueue> waiting(1);
-  // These are older than the other sends of their keys.
-  if (!strays_.records.empty()) waiting.front().Restore(std::exchange(strays_, {}));
+  std::vector<RecordQueue> queues;
+  queues.push_back(std::exchange(strays_, {}));
   for (SendLane* lane : std::exchange(active_, {})) {
-    waiting.push_back(std::exchange(lane->sends, {}));
+    queues.push_back(std::exchange(lane->sends, {}));
     lane->active = false;
   }
   sweep_at_ = kNever;
   sweep_not_before_ = now + kSweepPauseMin;
-  for (RecordQueue& sends : waiting) {
+  // Merges the queues, so that the lanes are in call order again.
+  using Front = std::pair<uint64_t, RecordQueue*>;
+  std::priority_queue<Front, std::vector<Front>, std::greater<>> fronts;
+  for (RecordQueue& sends : queues) {
     sweep_not_before_ += kSweepPausePerSend * sends.size();
-    for (; !sends.empty(); sends.Pop()) Place(std::move(sends.front()), sends.front_entry(), now);
+    if (!sends.empty()) fronts.emplace(sends.front().serial, &sends);
+  }
+  while (!fronts.empty()) {
+    RecordQueue& sends = *fronts.top().second;
+    fronts.pop();
+    Place(std::move(sends.front()), sends.front_entry(), now);
+    sends.Pop();
+    if (!sends.empty()) fronts.emplace(sends.front().serial, &sends);
   }
   DeliverFailed();
 }
@@ -207,7 +223,7 @@ void TopicSends::Flush() {
 }
 
 void TopicSends::PumpSoon() {
-  if ((active_.empty() && strays_.records.empty()) || std::exchange(pump_posted_, true)) return;
+  if ((active_.empty() && strays_.empty()) || std::exchange(pump_posted_, true)) return;
   context_.runtime->loop().Post(lifetime_.Guard([this] {
     pump_posted_ = false;
     Pump();
@@ -239,10 +255,10 @@ void TopicSends::UpdateRoute() {
 }
 
 void TopicSends::Pump() {
-  if (active_.empty() && strays_.records.empty()) return;
+  if (active_.empty() && strays_.empty()) return;
   if (!context_.cancelled) UpdateRoute();
   const MonoTime now = context_.Now();
-  if (!strays_.records.empty() || now >= std::max(sweep_at_, sweep_not_before_)) Sweep();
+  if (!strays_.empty() || now >= std::max(sweep_at_, sweep_not_before_)) Sweep();
   // Each pass lets every lane send once, oldest first, so that lanes share the window of their link.
   for (bool released = true; released;) {
     std::erase_if(active_, [](SendLane* lane) { return !(lane->active = !lane->sends.empty()); });
@@ -269,7 +285,7 @@ bool TopicSends::Release(SendLane& lane, MonoTime now) {
   // One send looks up the route, and the others are batched once it is known.
   const bool awaits_lookup = &lane == &unrouted_ && link.window.requests() > 0 && link.error.ok();
   const bool alone = sends.front().solo || &lane == &unrouted_;
-  if (awaits_lookup || !link.window.has_room() || !(alone || IsBatchReady(lane, link, now))) {
+  if (awaits_lookup || !HasRoom(lane, link) || !(alone || IsBatchReady(lane, link, now))) {
     if (queue != nullptr && now < link.silent_since + kSilenceMax) WakeAt(link.silent_since + kSilenceMax);
     return failed;
   }
@@ -302,6 +318,14 @@ const MessageQueue* TopicSends::NextQueue(MonoTime now) {
     }
   }
   return nullptr;
+}
+
+bool TopicSends::HasRoom(SendLane& lane, const SendLink& link) const {
+  const SendRecord& first = lane.sends.front();
+  // Selectors share one window, which a single hung broker can fill, so it paces only callers that wait
+  // anyway.
+  return link.window.has_room() || (first.solo && first.solo->blocking) ||
+         (&lane == &selected_ && context_.options.when_full == WhenFull::kFail);
 }
 
 size_t TopicSends::BatchBytesMax(const SendLane& lane) const {
@@ -341,13 +365,17 @@ void TopicSends::FillBatch(SendLane& lane, SendRequest& request, MonoTime now) {
   const size_t mean_bytes = sends.bytes() / sends.size() + 1;
   batch.records.reserve(std::min(count_max, bytes_max / mean_bytes + 1));
   batch.entries.reserve(std::min(count_max * mean_bytes, bytes_max));
+  const Duration timeout = sends.front().timeout;
+  const MonoTime began_by =
+      TimeoutBegan(sends.front(), lane) + context_.options.batch_linger + timeout / kTimeoutToAgeSpread;
   std::unordered_set<size_t> id_hashes;  // Brokers store an id that is repeated within a batch.
   for (; !sends.empty() && batch.records.size() < count_max; sends.Pop()) {
     SendRecord& send = sends.front();
     const std::string_view entry = sends.front_entry();
-    const bool joins = batch.records.empty() || (batch.entries.size() + entry.size() <= bytes_max &&
-                                                 CanShareRequest(batch.records.front(), send) &&
-                                                 MayRelease(send, &request) && ErrorOf(send, lane, now).ok());
+    const bool joins =
+        batch.records.empty() || (batch.entries.size() + entry.size() <= bytes_max &&
+                                  send.admitted <= began_by && CanShareRequest(batch.records.front(), send) &&
+                                  MayRelease(send, &request) && ErrorOf(send, lane, now).ok());
     if (!joins) break;
     const bool may_repeat = send.has_idempotency_key() || (send.extras && send.extras->resend_token.rep);
     if (may_repeat && !id_hashes.insert(std::hash<std::string_view>()(IdOf(send, entry))).second) break;
@@ -380,11 +408,11 @@ void TopicSends::Begin(const std::shared_ptr<SendRequest>& request, const Messag
   request->slot = link.window.Open(kRequestOverheadBytes + message.body.size() + message.properties.size());
   request->ring_version = ring_version_;
   request->began = now;
-  request->timeout_began = TimeoutBegan(first, *request->lane);
   ++request_count_;
   const Sender::OperationPtr operation =
-      Sender::NewSend(std::move(message), std::move(target), request->timeout_began + first.timeout - now,
+      Sender::NewSend(std::move(message), std::move(target), first.timeout,
                       [this, request](Result<SendResult> result) { OnResult(request, std::move(result)); });
+  operation->began = TimeoutBegan(first, *request->lane);
   operation->failover_time = FailoverTimeOf(first);
   // The completion keeps the request alive.
   operation->on_delayed = [this, delayed = request.get()](const Status& cause) {
@@ -457,29 +485,21 @@ void TopicSends::OnFailure(SendRequest& request, const Status& error) {
     send.key->released = send.key->completed;
     send.key->request = nullptr;
   }
-  const bool recoverable =
-      list.records.size() > 1 && error.persisted() == Persisted::kNo && !context_.cancelled;
-  const bool regroup = recoverable && (operation->ring_changed || ShouldSplit(error));
-  if (regroup && !operation->ring_changed) request.lane->bytes_max = list.entries.size() / 2;
   DeliverFailed();
-  RecordList again;
-  for (SendRecord& send : list.records) {
-    const bool has_time_left = send.admitted > request.timeout_began + kExpiryGranularity;
-    if (regroup || (recoverable && error.retriable() && has_time_left) || !again.records.empty()) {
-      sweep_at_ = std::min(sweep_at_, send.admitted + send.timeout);
-      again.Append(std::move(send), list.EntryOf(send));
-    } else {
-      Fail(std::move(send), list.EntryOf(send), error);
-    }
+  if (list.records.size() == 1 || error.persisted() != Persisted::kNo || context_.cancelled ||
+      !(operation->ring_changed || ShouldSplit(error))) {
+    for (SendRecord& send : list.records) Fail(std::move(send), list.EntryOf(send), error);
+    DeliverFailed(operation->pinned);
+    return PumpSoon();
   }
-  DeliverFailed(operation->pinned);
-  if (request.ring_version != ring_version_) {
-    for (SendRecord& send : again.records) strays_.Append(std::move(send), again.EntryOf(send));
-  } else if (!again.records.empty()) {
-    request.lane->flush_before = std::max(request.lane->flush_before, again.records.back().serial + 1);
-    request.lane->sends.Restore(std::move(again));
-    Activate(*request.lane);
-  }
+  SendLane& lane = *request.lane;
+  if (!operation->ring_changed) lane.bytes_max = list.entries.size() / 2;
+  lane.flush_before = std::max(lane.flush_before, list.records.back().serial + 1);
+  sweep_at_ = std::min(sweep_at_, list.records.front().admitted + list.records.front().timeout);
+  // A connection may still refer to the entries.
+  RecordList again{std::move(list.records), list.entries};
+  (request.ring_version == ring_version_ ? lane.sends : strays_).Restore(std::move(again));
+  Activate(lane);
   PumpSoon();
 }
 

@@ -47,7 +47,6 @@ struct SendRequest {
   bool probe = false;  // See SendLane::probing.
   uint64_t ring_version = 0;
   MonoTime began;
-  MonoTime timeout_began;
   std::weak_ptr<Sender::Operation> operation;
 };
 
@@ -55,7 +54,7 @@ struct SendRequest {
 //
 // Threads: owned by the client's loop.
 // Invariants:
-//   1. The waiting sends of a sharding key are in one lane, in call order.
+//   1. Each lane is in call order, and the waiting sends of a sharding key are in one lane.
 //   2. The released sends of an ordered key are in one request, and all its sends complete in call order.
 //   3. A batch is split, or its sends wait again, only if nothing of it was stored.
 class TopicSends final {
@@ -72,7 +71,7 @@ class TopicSends final {
   // Releases what is ready, in a later task.
   void PumpSoon();
   // Whether this object may be destroyed.
-  bool idle() const { return active_.empty() && strays_.records.empty() && request_count_ == 0; }
+  bool idle() const { return active_.empty() && strays_.empty() && request_count_ == 0; }
 
  private:
   void Add(SendRecord&& send, std::string_view entry, MonoTime now);
@@ -95,6 +94,7 @@ class TopicSends final {
   bool Release(SendLane& lane, MonoTime now);
   // The queue for the next request that can use any. Null if none has a master.
   const MessageQueue* NextQueue(MonoTime now);
+  bool HasRoom(SendLane& lane, const SendLink& link) const;
   bool IsBatchReady(SendLane& lane, const SendLink& link, MonoTime now);
   size_t BatchBytesMax(const SendLane& lane) const;
   // The number of sends that the lane's next request may have.
@@ -129,7 +129,7 @@ class TopicSends final {
   SendLane any_queue_{&topic_link_};
   SendLane selected_{&selector_link_};
   std::vector<SendLane*> active_;  // Includes all lanes that have sends.
-  RecordList strays_;              // Sends that have come back after the hash ring changed.
+  RecordQueue strays_;             // Sends that have come back after the hash ring changed.
   size_t request_count_ = 0;
 
   // any_queue_ sends in rounds, which divide its backlog evenly among the queues.

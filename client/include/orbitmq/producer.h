@@ -134,7 +134,8 @@ struct ProducerOptions {
   // Whether sends with the same topic and SendOptions::sharding_key are stored, and their callbacks called,
   // in call order, despite throttling, retries and failovers. Sends without a sharding key are not ordered.
   //
-  // A key has one request in flight, which carries its backlog. The producer retries until the timeout if
+  // A key has one request in flight, which carries its backlog. A send's timeout starts when the earlier
+  // sends of its key have completed, also for a blocking send. The producer retries until the timeout if
   // nothing was stored or, for at most its length, if the topic has a `dedup.window`. A result other than
   // SendStatus::kOk counts as an unknown outcome.
   //
@@ -278,9 +279,10 @@ class ORBITMQ_EXPORT Producer final {
 
   // Sends a message without waiting for the response. Blocks only as described for WhenFull.
   //
-  // `callback` may be empty. Otherwise it is called exactly once on the producer's callback thread, whatever
-  // the outcome, including invalid arguments, kBusy and shutdown. A slow callback delays this producer's
-  // other callbacks but no other client. If the callback throws, the SDK logs the exception.
+  // If `callback` is empty, a failure is logged. Otherwise it is called exactly once on the producer's
+  // callback thread, whatever the outcome, including invalid arguments, kBusy and shutdown. A slow callback
+  // delays this producer's other callbacks but no other client. If the callback throws, the SDK logs the
+  // exception.
   //
   // ClientOptions::callback_executor moves the callback to the application's own threads.
   //

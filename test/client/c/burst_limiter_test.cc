@@ -23,7 +23,8 @@ class BurstLimiterTest : public ::testing::Test {
 
 TEST_F(BurstLimiterTest, Pace_BacklogDrains_WaitsUntilItIsBelowTheLimit) {
   EXPECT_EQ(Waits(0), 0);
-  EXPECT_EQ(Waits(50, 1), 50);
+  EXPECT_EQ(Waits(30, 1), 30);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Waits(50, 1), 40);  // No call waits for long.
 }
 
 TEST_F(BurstLimiterTest, Pace_BacklogIsStuck_WaitsOncePerOutage) {

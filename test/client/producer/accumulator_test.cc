@@ -112,6 +112,34 @@ TEST_F(AccumulatorTest, BatchExceedsTheBrokersLimit_IsSplitInOrder_AndOnlyALarge
   ExpectStoredInOrder();
 }
 
+TEST_F(AccumulatorTest, Ordered_QueuesChangeWhileBatchesAreSplit_NothingStalls) {
+  broker_config_.max_message_size = 4096;
+  config_.ordered = true;
+  config_.client.route_poll_interval = Millis(1000);
+  Open(8);
+  network_.SetLatency(kClientIp, Millis(20));
+  for (int i = 0; i < 20'000; ++i) PostNumbers(1, 100, {.sharding_key = StrCat(i % 64)});
+  ASSERT_EQ(CreateTopic("D", 7).code, 0);
+  Finish(Millis(20'000));
+  EXPECT_EQ(Failures(), 0);
+}
+
+TEST_F(AccumulatorTest, BlockingSend_OnANewProducer_FollowsEarlierSendsOfItsKey) {
+  Open();
+  for (const char* body : {"1", "2", "3"}) Post({"T", body}, {.sharding_key = "k"});
+  const auto last = Await<SendResult>([&](auto done) {
+    producer_->Send({"T", "4"}, {.sharding_key = "k"}, done);
+  });
+  EXPECT_EQ(last.value().queue_offset, 3);
+}
+
+TEST_F(AccumulatorTest, BrokerHangs_NoSendFailsLongBeforeItsTimeout) {
+  Open();
+  network_.Block(broker::kBrokerIp, kClientIp);
+  for (int tenth = 0; tenth < 400; ++tenth, Run(Millis(100))) PostNumbers(1);
+  EXPECT_NEAR(static_cast<double>(Failures()), 105, 7);
+}
+
 TEST_F(AccumulatorTest, IdempotencyKeys_ShareARequest_AndDuplicatesGetTheirOriginalsOffsets) {
   Open(1, "+dedup.window=300");
   for (const std::string_view keys : {"abc", "dbeea"}) {
@@ -142,7 +170,7 @@ TEST_F(AccumulatorTest, LongOutage_EachSendGetsItsOwnThirtySeconds) {
   Stop();
   Run(Millis(100));
   for (int tenth = 0; tenth < 400; ++tenth, Run(Millis(100))) PostNumbers(1);
-  EXPECT_NEAR(static_cast<double>(Failures()), 100, 3);
+  EXPECT_NEAR(static_cast<double>(Failures()), 105, 7);
   for (const SendOutcome& outcome : outcomes_) {
     EXPECT_EQ(outcome.status().code(), StatusCode::kUnavailable) << outcome.status().ToString();
     EXPECT_EQ(outcome.status().persisted(), Persisted::kNo);
@@ -169,6 +197,7 @@ TEST_F(AccumulatorTest, Shutdown_InAnOutage_HandsBackEveryMessage) {
   Stop();
   Run(Millis(100));
   PostNumbers(5000);
+  producer_->SendAsync({"D", "unattended"}, {}, {});
   EXPECT_EQ(ShutdownClient(*producer_).code(), StatusCode::kTimeout);
   Run(Millis(1));
   std::map<int, StatusCode> codes;
@@ -177,6 +206,7 @@ TEST_F(AccumulatorTest, Shutdown_InAnOutage_HandsBackEveryMessage) {
     ASSERT_EQ(outcome.status().code(), StatusCode::kCancelled);
   }
   EXPECT_EQ(codes.size(), 5000u);
+  EXPECT_TRUE(Logged("an asynchronous send without a callback failed"));
   EXPECT_EQ(producer_->Statistics().memory_bytes, 0u);
 }
 

@@ -185,6 +185,26 @@ TEST_F(BackPressureTest, SendAsync_AnotherThreadWaitsForAStuckTopic_DoesNotWait)
   stuck.join();
 }
 
+TEST_F(BackPressureTest, SendAsync_LingerEndsBeforeTheLoopHasStartedTheProducer_Succeeds) {
+  const ClientOptions client{.namesrv_addr = fake_->address().ToString()};
+  std::promise<void> loop_is_busy;
+  std::promise<void> resume;
+  ProducerOptions slow{.client = client, .group = "slow"};
+  slow.client.metrics = [&, gate = resume.get_future().share()](const ClientMetrics&) {
+    loop_is_busy.set_value();
+    gate.wait();
+  };
+  // The final metrics are reported on the loop.
+  std::thread other([&] { (void)Producer::Start(slow); });
+  loop_is_busy.get_future().wait();
+  Producer producer = Producer::Start({.client = client, .group = "p", .batch_linger = Millis(1)}).value();
+  std::future<Status> sent = SendAsync(producer, "x");
+  EXPECT_EQ(sent.wait_for(Millis(5)), std::future_status::timeout);
+  resume.set_value();
+  other.join();
+  EXPECT_TRUE(sent.get().ok());
+}
+
 TEST_F(BackPressureTest, SendAsync_RejectedFasterThanCallbacksRun_SlowsCallerAndKeepsCallbacksSerial) {
   constexpr size_t kBudget = size_t{64} << 10;
   constexpr int kSends = 2000;

@@ -10,6 +10,7 @@
 #include "client/producer/send_window.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
+#include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/sim_client_fixture.h"
 
@@ -174,6 +175,19 @@ TEST_F(BatchingTest, SendAsync_BrokerRejectsAllBatches_MessagesAreSentSingly) {
   EXPECT_EQ(Join(a_->fake.StoredBodies(kTopic), " "), "first 0 1 2 3 4");
 }
 
+TEST_F(BatchingTest, SendAsync_ApacheThrowsOnALargeBatch_ItIsSplit) {
+  StartBatching(Defaults());
+  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView& request) {
+    const auto thrown =
+        FakeReply(ResponseCode::kSystemError, "java.lang.RuntimeException: message body size exceeded");
+    return request.body.size() > 1000 ? std::optional(thrown) : std::nullopt;
+  });
+  const auto sends = SendMany(100, {.sharding_key = "k"});
+  Run(milliseconds(500));
+  ExpectAllOk(sends);
+  EXPECT_LT(Batches() + Singles(), 30u);
+}
+
 TEST_F(BatchingTest, SendAsync_OutcomeOfABatchIsUnknown_ItIsNotSplit) {
   StartBatching(Defaults());
   RejectBatches(ResponseCode::kSystemError);
@@ -218,6 +232,34 @@ TEST_F(BatchingTest, SendAsync_OneBrokerHangs_IsLeftLongBeforeTheTimeout) {
   EXPECT_GT(b_->fake.StoredBodies(kTopic).size(), 8000u);
   Run(milliseconds(1100));
   ExpectAllOk(sends);
+}
+
+TEST_F(BatchingTest, SendAsync_ResendsOrSelectorsWaitForAHungBroker_OthersContinue) {
+  StartWithTwoBrokers(Defaults());
+  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  Run(seconds(31));
+  a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
+  a_->fake.NeverRespondTo(RequestCode::kSendBatchMessage);
+  std::vector<Message> failed;
+  for (int i = 0; i < 400; ++i) {
+    producer_->SendAsync(NewMessage(std::string(1000, 'x')), {.timeout = seconds(1)},
+                         [&](SendOutcome outcome) {
+                           if (outcome.status().persisted() == Persisted::kMaybe)
+                             failed.push_back(outcome.messages.at(0));
+                         });
+  }
+  Run(seconds(2));
+  ASSERT_GT(failed.size(), 50u);
+  for (int i = 0; i < 5; ++i) {
+    for (const Message& message : failed) SendAsync(message);
+  }
+  const auto select = [](size_t index) { return [index](const auto&, const auto&) { return index; }; };
+  SendMany(1000, {.selector = select(0)});
+  const auto selected = SendMany(10, {.selector = select(1)});
+  const auto keyless = SendMany(10);
+  Run(milliseconds(500));
+  ExpectAllOk(selected);
+  ExpectAllOk(keyless);
 }
 
 TEST_F(BatchingTest, SendAsync_KeysOfADeadBroker_LeaveMemoryForTheOthers) {
@@ -424,7 +466,6 @@ TEST(AsyncBudgetTest, Acquire_SucceedsUpToLimits) {
   AsyncBudget budget(3, 100);
   const auto first = budget.Acquire({.topic = "a"}, {}, 60);
   ASSERT_TRUE(first);
-  EXPECT_FALSE(budget.Acquire({.topic = "b"}, {}, 41));
   EXPECT_FALSE(budget.Acquire({.topic = "a"}, {}, 39));  // Would leave next to nothing for other topics.
   EXPECT_TRUE(budget.Acquire({.topic = "b"}, {}, 38));
   EXPECT_TRUE(budget.Acquire({.topic = "c"}, {}, 1));
@@ -434,8 +475,9 @@ TEST(AsyncBudgetTest, Acquire_SucceedsUpToLimits) {
 }
 
 // Otherwise such a message could never be sent.
-TEST(AsyncBudgetTest, Acquire_LargerThanBudget_SucceedsOnlyWhenIdle) {
+TEST(AsyncBudgetTest, Acquire_LargerThanBudget_SucceedsOnlyWhenItsDestinationIsIdle) {
   AsyncBudget budget(3, 100);
+  ASSERT_TRUE(budget.Acquire({.topic = "busy"}, {}, 80));
   const auto large = budget.Acquire({}, {}, 1000);
   ASSERT_TRUE(large);
   EXPECT_FALSE(budget.Acquire({}, {}, 1));

@@ -136,6 +136,7 @@ TEST_P(OrderedProducerTest, RejectedSendsExceedTheirBudget_TheyStopWaitingForASt
   Open();
   network_.Block(broker::kBrokerIp, kClientIp);
   PostAll("a1");
+  Run(Millis(10));
   for (int i = 0; i < 2; ++i) Post({"D", std::string(3 << 20, 'a')});
   Run(Millis(100));
   ASSERT_EQ(outcomes_.size(), 3u);

@@ -69,6 +69,19 @@ TEST_F(ConsumerCommitTest, LostCommit_IsResentAtShutdown) {
   EXPECT_TRUE(AllCommitted());
 }
 
+// Under AddressSanitizer, this finds queues that outlive their consumer.
+TEST_F(ConsumerCommitTest, LastCommit_IsAnsweredAfterTheConsumerIsGone_IsIgnored) {
+  StartProducer(Options());  // Keeps the shared connections open.
+  StartWithMessages();
+  Run(milliseconds(20));
+  network_.SetLatency("10.0.0.2", seconds(2));
+  ASSERT_TRUE(Shutdown(*consumer_, seconds(1)).has_value());
+  const std::weak_ptr<PushConsumerCore> watched = std::exchange(consumer_, {});
+  Run(seconds(5));
+  EXPECT_TRUE(watched.expired());
+  EXPECT_TRUE(AllCommitted());
+}
+
 TEST_F(ConsumerCommitTest, BrokerOffsetTableReplaced_RecommitsWithinHalfAMinute) {
   StartWithMessages();
   Run(seconds(20));

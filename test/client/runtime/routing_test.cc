@@ -2,7 +2,6 @@
 // Message routing: routes, broker health and queue selection.
 #include <gtest/gtest.h>
 
-#include "client/producer/broker_health.h"
 #include "client/producer/queue_selector.h"
 #include "client/runtime/route_cache.h"
 
