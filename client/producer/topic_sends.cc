@@ -339,7 +339,9 @@ bool TopicSends::IsBatchReady(SendLane& lane, const SendLink& link, MonoTime now
   const SendRecord& first = lane.sends.front();
   if (lane.sends.bytes() >= batches * BatchBytesMax(lane) || first.serial < lane.flush_before) return true;
   if (spreads && round_requests_ > 0) return true;
-  if (now >= first.admitted + linger) return link.window.requests() < kPartialRequestsMax;
+  // Full batches of other lanes could otherwise keep the link busy indefinitely.
+  const bool overtaken = first.serial < link.last_serial;
+  if (now >= first.admitted + linger) return overtaken || link.window.requests() < kPartialRequestsMax;
   WakeAt(first.admitted + linger);
   return false;
 }
@@ -405,6 +407,7 @@ void TopicSends::Begin(const std::shared_ptr<SendRequest>& request, const Messag
   if (first_queue != nullptr) target.first_queue = *first_queue;
   SendLink& link = *request->link;
   if (link.window.requests() == 0) link.silent_since = now;
+  link.last_serial = first.serial;
   request->slot = link.window.Open(kRequestOverheadBytes + message.body.size() + message.properties.size());
   request->ring_version = ring_version_;
   request->began = now;

@@ -23,6 +23,7 @@ struct SendLink {
   MonoTime silent_since{};    // Since when no request has completed, if any is in flight.
   MonoTime progress_at{};     // The timeouts of the sends that wait for this link start no earlier.
   Status error;               // Why the last request failed or is delayed. OK after a success.
+  uint64_t last_serial = 0;   // Of the first send in the latest request.
   size_t accepted_bytes = 0;  // The largest request that has succeeded.
 };
 

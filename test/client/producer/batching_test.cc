@@ -212,6 +212,24 @@ TEST_F(BatchingTest, SendAsync_DefaultOptions_OnlyWaitingMessagesShareARequest) 
   }
 }
 
+TEST_F(BatchingTest, SendAsync_QuietKeyBesideAStreamOfFullBatches_GetsItsTurn) {
+  ProducerOptions options = Defaults();
+  options.batch_bytes_max = 1024;
+  StartBatching(options);
+  const auto send_busy_key = [&](int count) {
+    for (int i = 0; i < count; ++i) SendAsync(NewMessage(std::string(400, 'x')), {.sharding_key = "0"});
+    Run(milliseconds(50));
+  };
+  send_busy_key(2);
+  a_->fake.NeverRespondTo(RequestCode::kSendBatchMessage);
+  send_busy_key(40);
+  const auto quiet = SendMany(1, {.sharding_key = "1"});
+  send_busy_key(0);
+  EXPECT_FALSE(quiet.front()->done());  // The broker is the bottleneck.
+  send_busy_key(10);
+  ExpectAllOk(quiet);
+}
+
 TEST_F(BatchingTest, SendAsync_PropertyThatBrokersActOn_IsSentAlone) {
   StartBatching(Defaults());
   for (const char* name : {"INNER_MULTI_DISPATCH", "__STARTDELIVERTIME", "__SHARDINGKEY", "colour"}) {
