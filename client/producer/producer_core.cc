@@ -43,9 +43,8 @@ ProducerCore::ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_p
       callbacks_(std::make_shared<CallbackThread>(runtime_->env(), options_.client, log_)),
       observer_(ClientObserver::New(*instance_, options_.client, key_, *log_, TraceWriter::New)),
       async_(*runtime_, options_, callbacks_, observer_.get()),
-      accumulator_(std::make_shared<Accumulator>(
-          SendContext{runtime_, options_, name_space_, log_, callbacks_, async_.budget(), ordered_keys_,
-                      observer_, runtime_->env().NewRandom("batch sizes")})) {}
+      accumulator_(std::make_shared<Accumulator>(SendContext{
+          runtime_, options_, name_space_, log_, callbacks_, async_.budget(), ordered_keys_, observer_})) {}
 
 ProducerCore::~ProducerCore() {
   if (phase_ == Phase::kClosed) return;

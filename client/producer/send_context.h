@@ -25,7 +25,6 @@ struct SendContext {
   std::shared_ptr<ClientObserver> observer;  // May be null.
 
   // Owned by the loop.
-  Random random;
   std::unique_ptr<PendingSends> pending = std::make_unique<PendingSends>(runtime->loop());
   Sender* sender = nullptr;           // Null before the start and after the shutdown.
   uint64_t closed_from = UINT64_MAX;  // The serial of the first send that came too late for the shutdown.

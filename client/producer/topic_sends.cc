@@ -351,11 +351,12 @@ size_t TopicSends::TakeBatchCount(const SendLane& lane) {
   if (round_requests_ == 0 || round_sends_ > lane.sends.size()) {
     round_sends_ = lane.sends.size();
     round_requests_ = std::clamp<size_t>(route_->publish_queues.size(), 1, round_sends_);
+    round_remainder_ = round_sends_ % round_requests_;
   }
-  // Rounds at random, because any rule would favour the same queues in every round.
-  const size_t count = (round_sends_ + context_.random.Below(round_requests_)) / round_requests_;
+  const size_t count = (round_sends_ + round_requests_ - 1) / round_requests_;
   round_sends_ -= count;
-  --round_requests_;
+  // The first queues got one more, so the next round starts after them.
+  if (--round_requests_ == 0) context_.sender->RotationOf(qualified_name_).Advance(round_remainder_);
   return count;
 }
 

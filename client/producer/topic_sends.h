@@ -136,6 +136,7 @@ class TopicSends final {
   // any_queue_ sends in rounds, which divide its backlog evenly among the queues.
   size_t round_sends_ = 0;
   size_t round_requests_ = 0;
+  size_t round_remainder_ = 0;
 
   RecordList failed_;
   Status failed_error_;

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // A small application for the end-to-end tests, driven by run.py:
 //
-//   e2e_client send    namesrv=H:P topic=T first=0 count=1000 [window=32] [ca=FILE]
+//   e2e_client send    namesrv=H:P topic=T first=0 count=1000 [window=32] [ca=FILE] [singly=yes]
 //   e2e_client receive namesrv=H:P topic=T group=G [ca=FILE] [journal=yes] [last=yes]
 //   e2e_client journal namesrv=H:P topic=T first=0 file=F [window=32] [rate=0] [avoid=yes] [defaults=yes]
 //                      [ca=FILE] [timeout_ms=N] [retries=0]
 //   e2e_client queues  namesrv=H:P topic=T [ca=FILE]
 //   e2e_client features namesrv=H:P file=F log=F [slowdown=N]
 //
-// `send` prints "acked N" or "failed N REASON" for every message.
+// `send` prints "acked N" or "failed N REASON" for every message. With singly=yes, each is a request that
+// times out after 3 s.
 // `receive` prints "got N" for every message until its standard input is closed. It expects the messages of
 // `send`, or those of `journal` if journal=yes. With last=yes, it starts at the end of every queue in which
 // its group has no offset.
@@ -73,6 +74,10 @@ orbitmq::Result<orbitmq::Producer> StartProducer(const Args& args) {
   orbitmq::ProducerOptions options;
   options.client = CommonOptions(args);
   options.group = "e2e_senders";
+  if (!Text(args, "singly").empty()) {
+    options.batching = false;
+    options.async_timeout = options.send_timeout;
+  }
   return orbitmq::Producer::Start(std::move(options));
 }
 
@@ -151,7 +156,7 @@ int Journal(const Args& args) {
   }
   options.client.tls = CommonOptions(args).tls;
   if (const int timeout_ms = Number(args, "timeout_ms", 0))
-    options.send_timeout = orbitmq::Millis(timeout_ms);
+    options.send_timeout = options.async_timeout = orbitmq::Millis(timeout_ms);
   options.group = "e2e_journals";
   options.latency_fault_avoidance = !Text(args, "avoid").empty();
   auto producer = orbitmq::Producer::Start(std::move(options));

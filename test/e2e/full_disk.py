@@ -35,7 +35,7 @@ def fill_and_release(sandbox, disk, ratio, leave):
     for first in range(1000, 100_000, 2000):
         # Send concurrently, because each send keeps retrying until its timeout.
         lines = sandbox.client("send", namesrv=namesrv, topic="full", first=first, count=2000,
-                               window=2000).drain()
+                               window=2000, singly="yes").drain()
         stored |= acked(lines)
         rejected = [line for line in lines if line.startswith("failed")]
         if rejected:

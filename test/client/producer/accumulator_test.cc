@@ -70,14 +70,13 @@ class AccumulatorTest : public ServedClientTest {
 
 TEST_F(AccumulatorTest, Burst_OfAnySize_IsSpreadEvenly) {
   Open(8);
-  for (const int count : {8, 100, 1000, 10'000}) {
-    outcomes_.clear();
+  for (const int count : {11, 5, 13, 100, 7, 1000, 10'000}) {
     PostNumbers(count);
     Finish();
     std::vector<int> per_queue(8);
     for (const SendOutcome& outcome : outcomes_) ++per_queue.at(outcome.value().queue.queue_id);
     const auto [least, most] = std::ranges::minmax(per_queue);
-    EXPECT_LE(most - least, 2 + count / 100) << count;
+    EXPECT_LE(most - least, 1 + count / 2000) << count;
   }
 }
 
