@@ -220,6 +220,7 @@ void Cluster::OnBrokerDown(BrokerNode& broker, bool power_lost) {
       TakeStoreImage(broker.host().disk, ImageOptionsFor(broker, world_.history.seed, power_lost));
   const bool may_lose = power_lost && !broker.sync_flush();
   log_.OnImage(image, may_lose ? LogChecker::LossPolicy::kAllowTailLoss : LogChecker::LossPolicy::kNoLoss);
+  lost_from_[broker.name()] = may_lose ? image.log_end : INT64_MAX;
   if (may_lose) {
     queue_order_.ForgetLost(image);
     ExemptDelayedAndRetried();
@@ -228,6 +229,14 @@ void Cluster::OnBrokerDown(BrokerNode& broker, bool power_lost) {
     offset_.OnImage(image);
   }
   images_[broker.name()] = std::move(image);
+}
+
+bool Cluster::LostWithPower(const SentMessage& sent) const {
+  const auto cut = lost_from_.find(sent.location.broker);
+  if (cut == lost_from_.end() || sent.log_offset < cut->second) return false;
+  return std::ranges::any_of(brokers_, [&](const auto& broker) {
+    return broker->name() == cut->first && broker->state() == Node::State::kDown;
+  });
 }
 
 // Delayed and retried messages may have been lost from the schedule topic or a retry topic.

@@ -53,6 +53,8 @@ class Cluster final {
 
   DeliveryChecker& delivery() { return delivery_; }
   QueueOrderChecker& queue_order() { return queue_order_; }
+  // Whether an acknowledgement was on its way when its broker lost power, and with it the unflushed message.
+  bool LostWithPower(const SentMessage& sent) const;
   // Each broker's store image from its most recent stop or crash, for the final checks.
   std::vector<StoreImage> LastImages() const;
 
@@ -76,6 +78,7 @@ class Cluster final {
   OffsetChecker offset_;
   LogChecker log_;
   std::map<std::string, StoreImage> images_;
+  std::map<std::string, int64_t> lost_from_;  // By broker: where its last power loss cut the unflushed log.
   Random consume_random_;
   Probe probe_;
   RouteChecker route_;

@@ -174,7 +174,8 @@ void Workload::NoteAcked(const std::vector<uint32_t>& numbers, const SendResult&
     sent.location = {result.queue.broker_name, {result.queue.topic, result.queue.queue_id}};
     sent.queue_offset = result.queue_offset + static_cast<int64_t>(i);
     ++counters_.acked;
-    if (sent.delay_level > 0) continue;
+    sent.may_be_lost |= cluster_.LostWithPower(sent);
+    if (sent.delay_level > 0 || cluster_.LostWithPower(sent)) continue;
     cluster_.queue_order().OnSeen(sent.location, sent.queue_offset, {sent.number, sent.log_offset},
                                   "an acknowledgement");
   }
