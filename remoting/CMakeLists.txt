@@ -24,6 +24,7 @@ orbitmq_module(NAME remoting
     http/http_server.cc
     http/metrics_server.cc
     http/process_metrics.cc
+    rpc/client_core.cc
     rpc/client_link.cc
     rpc/format_levels.cc
     rpc/limits_reply.cc

@@ -5,9 +5,27 @@
 #include <utility>
 
 #include "remoting/protocol/headers/headers.h"
+#include "remoting/stubs/namesrv_stub.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::broker {
+namespace {
+
+bool LacksMemberRequest(const Status& failure) {
+  return failure.wire_code() == proto::ResponseCode::kRequestCodeNotSupported;
+}
+
+// Completes `done` with the members of `own` that the cluster view lists.
+Completion<proto::ClusterInfo> MembersInCluster(proto::GetBrokerMemberGroupRequestHeader own,
+                                                Completion<proto::BrokerMemberGroup> done) {
+  return [own = std::move(own), done = std::move(done)](Result<proto::ClusterInfo> view) mutable {
+    if (!view.ok()) return done(view.status());
+    done(proto::BrokerMemberGroup{view->broker_addr_table[own.broker_name].broker_addrs, own.broker_name,
+                                  own.cluster_name});
+  };
+}
+
+}  // namespace
 
 bool IsErrorResponse(const Status& failure) {
   return failure.code() != StatusCode::kUnavailable && failure.code() != StatusCode::kUnknown &&
@@ -53,24 +71,32 @@ void ReplicaGroup::Tick() {
   }));
 }
 
-void ReplicaGroup::Query(Duration timeout, Completion<proto::BrokerMemberGroup> done) {
+proto::GetBrokerMemberGroupRequestHeader ReplicaGroup::MembersRequest() const {
   proto::GetBrokerMemberGroupRequestHeader header;
   header.cluster_name = deps_.identity.cluster;
   header.broker_name = deps_.identity.name;
-  deps_.resolver.FetchMembers(header, timeout, std::move(done));
+  return header;
+}
+
+void ReplicaGroup::Query(Duration timeout, Completion<proto::BrokerMemberGroup> done) {
+  auto on_reply = [this, timeout, done = std::move(done)](Result<proto::BrokerMemberGroup> group) mutable {
+    if (!LacksMemberRequest(group.status())) return done(std::move(group));
+    deps_.resolver.FetchCluster(timeout, MembersInCluster(MembersRequest(), std::move(done)));
+  };
+  deps_.resolver.FetchMembers(MembersRequest(), timeout, lifetime_.Guard(std::move(on_reply)));
 }
 
 void ReplicaGroup::QueryNameserver(const Endpoint& nameserver, Duration timeout,
                                    Completion<proto::BrokerMemberGroup> done) {
-  proto::GetBrokerMemberGroupRequestHeader header;
-  header.cluster_name = deps_.identity.cluster;
-  header.broker_name = deps_.identity.name;
   using Body = proto::GetBrokerMemberGroupResponseBody;
-  deps_.rpc.Call(nameserver, proto::MakeRequest(proto::RequestCode::kGetBrokerMemberGroup, header), timeout,
-                 net::ExpectBody<Body>([done = std::move(done)](Result<Body> body) mutable {
-                   if (!body.ok()) return done(body.status());
-                   done(body->broker_member_group.value_or(proto::BrokerMemberGroup{}));
-                 }));
+  auto on_reply = [this, nameserver, timeout, done = std::move(done)](Result<Body> body) mutable {
+    if (body.ok()) return done(body->broker_member_group.value_or(proto::BrokerMemberGroup{}));
+    if (!LacksMemberRequest(body.status())) return done(body.status());
+    net::NamesrvStub(deps_.rpc).GetClusterInfo(nameserver, timeout,
+                                               MembersInCluster(MembersRequest(), std::move(done)));
+  };
+  deps_.rpc.Call(nameserver, proto::MakeRequest(proto::RequestCode::kGetBrokerMemberGroup, MembersRequest()),
+                 timeout, net::ExpectBody<Body>(lifetime_.Guard(std::move(on_reply))));
 }
 
 void ReplicaGroup::ApplyMemberGroup(const proto::BrokerMemberGroup& group) {

@@ -35,14 +35,13 @@ struct ReplicaView {
   bool master_alive() const { return min_id == kMasterId; }
 };
 
-// Whether a failed request received an error response, as opposed to no response. Apache's NameServer 4.9
-// responds to GET_BROKER_MEMBER_GROUP with an error, because it does not support the request.
+// Whether a failed request received an error response, as opposed to no response.
 bool IsErrorResponse(const Status& failure);
 
 // Tracks the live members of this broker's replica group. Polls the NameServers every kPollInterval
 // (GET_BROKER_MEMBER_GROUP, Apache's syncBrokerMemberGroupPeriod), and more often for a while after PollSoon.
 // Also uses registration responses and NOTIFY_MIN_BROKER_ID_CHANGE. While no NameServer responds, the last
-// view is kept.
+// view is kept. Apache's 4.x NameServers lack that request, and are asked for the whole cluster instead.
 //
 // Threads: Get from any thread; everything else, including listeners, on the RpcClient's loop.
 class ReplicaGroup final {
@@ -85,6 +84,7 @@ class ReplicaGroup final {
   void MinIdChanged(const proto::NotifyMinBrokerIdChangeRequestHeader& header);
 
  private:
+  proto::GetBrokerMemberGroupRequestHeader MembersRequest() const;
   void Tick();
   void ApplyMemberGroup(const proto::BrokerMemberGroup& group);
 
@@ -100,6 +100,7 @@ class ReplicaGroup final {
   bool in_flight_ = false;             // A poll is in flight.
   bool early_poll_scheduled_ = false;  // The next poll is due within kPollIntervalMin.
   Lifetime poll_lifetime_;             // Renewed by Start, so that responses to earlier polls are ignored.
+  Lifetime lifetime_;
 };
 
 }  // namespace orbitmq::broker

@@ -8,9 +8,11 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "common/env/wake_batch.h"
+#include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/frame_decoder.h"
 #include "remoting/protocol/limits.h"
+#include "remoting/rpc/apache4_peers.h"
 #include "remoting/rpc/limits.h"
 #include "remoting/transport/address_list.h"
 #include "remoting/transport/limits.h"
@@ -18,14 +20,12 @@
 namespace orbitmq::net {
 namespace {
 
-constexpr Duration kFlushPollInterval = std::chrono::milliseconds(2);
 // While more than this many bytes are unsent, new requests queue in the link, where a deadline can still
 // cancel them.
 constexpr size_t kWriteWindowBytes = size_t{4} << 20;
 // A connection that closes within this time, before the peer has sent anything, counts as a failed attempt
 // (TLS rejected, wrong service).
 constexpr Duration kMinConnectionLifetime = std::chrono::seconds(1);
-constexpr int kLinkIdleTicksMax = 4;
 constexpr Duration kStalledAfter = std::chrono::seconds(1);
 // Without a limit, a call that the peer never answers could wait for as long as other responses keep the link
 // busy. A pending heartbeat delays the next, and brokers drop a client after 120 s without one.
@@ -48,67 +48,6 @@ void ClientCall::Complete(const proto::CommandView& reply) {
   proto::CommandView joined = reply;
   joined.body = body;
   done_with_view(joined);
-}
-
-ClientCore::ClientCore(Env& environment, RpcClientOptions settings, Executor& executor)
-    : env(environment),
-      options(std::move(settings)),
-      loop(executor),
-      random(env.NewRandom("rpc client")),
-      budget(options.in_flight_bytes_max),
-      deadlines(env, executor, [](DeadlineWheel::Entry& entry) {
-        auto& call = static_cast<ClientCall&>(entry);
-        call.link->Expire(call);
-      }) {}
-
-ClientLink& ClientCore::LinkTo(const Endpoint& endpoint) {
-  auto& link = links[endpoint];
-  if (link == nullptr) link = std::make_unique<ClientLink>(*this, endpoint);
-  return *link;
-}
-
-void ClientCore::Submit(std::unique_ptr<ClientCall> call) {
-  if (!ticking) ScheduleTick();
-  LinkTo(call->to).Submit(std::move(call));
-}
-
-void ClientCore::Shutdown() {
-  CHECK_ON(loop);
-  if (std::exchange(shut_down, true)) return;
-  tick.Cancel();
-  const Status why(StatusCode::kCancelled, "the client was shut down");
-  std::vector<ClientLink*> all;
-  for (const auto& [endpoint, link] : links) all.push_back(link.get());
-  for (ClientLink* link : all) link->Close(why);
-}
-
-void ClientCore::Flush(MonoTime deadline, Completion<Done> done) {
-  const bool sent =
-      std::all_of(links.begin(), links.end(), [](const auto& link) { return link.second->AllSent(); });
-  const MonoTime now = env.clock().Monotonic();
-  if (sent || shut_down || now >= deadline) return done(Done{});
-  // Polling is sufficient, because a client flushes only once, at shutdown.
-  loop.PostAt(std::min(deadline, now + kFlushPollInterval),
-              [weak = weak_from_this(), deadline, done = std::move(done)]() mutable {
-                if (const auto alive = weak.lock()) alive->Flush(deadline, std::move(done));
-              })
-      .Detach();
-}
-
-void ClientCore::ScheduleTick() {
-  ticking = true;
-  const Duration period =
-      std::max<Duration>(options.idle_timeout / kLinkIdleTicksMax, std::chrono::milliseconds(1));
-  tick = loop.PostAt(env.clock().Monotonic() + period, [weak = weak_from_this()] {
-    if (const auto alive = weak.lock()) alive->Tick();
-  });
-}
-
-void ClientCore::Tick() {
-  ticking = false;
-  if (shut_down) return;
-  for (auto it = links.begin(); it != links.end();) it = it->second->Tick() ? std::next(it) : links.erase(it);
-  if (!links.empty()) ScheduleTick();
 }
 
 ClientLink::~ClientLink() {
@@ -208,6 +147,7 @@ void ClientLink::OnConnected(Result<std::unique_ptr<Connection>> result) {
     return;
   }
   state_ = State::kUp;
+  peer_ = Peer::kUnknown;
   connection_ = std::move(*result);
   transport_ = dynamic_cast<Transport*>(connection_.get());
   ORBITMQ_CHECK(transport_ != nullptr, "the RPC client needs the network of an Env, without a wrapper");
@@ -255,6 +195,10 @@ void ClientLink::WriteQueued() {
                 Status(StatusCode::kFailedPrecondition, why).WithReason(Reason::kPlaintextCredentials));
       continue;
     }
+    if (peer_ == Peer::kApache4 && !call.oneway && IsUnknownToApache4(call.code)) {
+      RejectLater(TakeCall(call.opaque));
+      continue;
+    }
     call.written = true;
     call.stream_begin = written_bytes_;
     call.transfer_time_before = transfer_time_;
@@ -299,13 +243,20 @@ void ClientLink::ScheduleLivenessCheck() {
 
 void ClientLink::CheckLiveness() {
   liveness_scheduled_ = false;
+  if (peer_ == Peer::kUnknown && !CallsUnknownToApache4().empty()) {
+    peer_ = Peer::kProbed;
+    Ping(proto::RequestCode::kGetRouteinfoByTopic);
+  }
   switch (liveness_.Check({transport_->StalledFor(), !calls_.empty(), written_bytes_, SentBytes()})) {
     case Liveness::Health::kIdle:
       return;
     case Liveness::Health::kAlive:
       return ScheduleLivenessCheck();
     case Liveness::Health::kPing:
-      return Ping();
+      if (peer_ != Peer::kApache4) return Ping(kPingRequestCode);
+      // The peer may be a NameServer or a broker.
+      Ping(proto::RequestCode::kGetRouteinfoByTopic);
+      return Ping(proto::RequestCode::kGetSystemTopicListFromBroker);
     case Liveness::Health::kStalled:
       return DropDeadConnection(kStalledSymptom);
     case Liveness::Health::kUnresponsive:
@@ -313,15 +264,47 @@ void ClientLink::CheckLiveness() {
   }
 }
 
-void ClientLink::Ping() {
+void ClientLink::Ping(int32_t code) {
   proto::Command ping;
-  ping.code = kPingRequestCode;
+  ping.code = code;
   ping.opaque = kPingOpaque;
-  if (core_.options.sign && MayCarryCredentials()) core_.options.sign(ping);
+  if (code == proto::RequestCode::kGetRouteinfoByTopic) {
+    // It needs no rights, and its signature would also be valid for a deletion.
+    ping.ext.Set("topic", std::string(names::kSelfTestTopic));
+  } else if (core_.options.sign && MayCarryCredentials()) {
+    core_.options.sign(ping);
+  }
   // The binary format has only 16 bits for the code.
   auto frame = proto::EncodeFrame(ping, proto::SerializeType::kJson);
   ORBITMQ_CHECK(frame.ok(), "a ping can always be encoded");
   Write(*std::move(frame));
+}
+
+std::vector<Opaque> ClientLink::CallsUnknownToApache4() const {
+  std::vector<Opaque> found;
+  for (const auto& [opaque, call] : calls_) {
+    if (!call->oneway && IsUnknownToApache4(call->code)) found.push_back(opaque);
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
+void ClientLink::IdentifyPeer(const proto::CommandView& response) {
+  peer_ = IsFromApache4(response) ? Peer::kApache4 : Peer::kCurrent;
+  if (peer_ == Peer::kCurrent) return;
+  for (const Opaque opaque : CallsUnknownToApache4()) RejectLater(TakeCall(opaque));
+}
+
+void ClientLink::RejectLater(std::unique_ptr<ClientCall> call) {
+  (void)core_.loop.Post([call = std::move(call)] {
+    const std::string remark = StrCat("request type ", call->code, " not supported by RocketMQ 4.x");
+    proto::CommandView rejection;
+    rejection.code = proto::ResponseCode::kRequestCodeNotSupported;
+    rejection.flag = proto::kFlagResponse;
+    rejection.opaque = call->opaque;
+    rejection.remark = remark;
+    call->Complete(rejection);
+  });
 }
 
 bool ClientLink::Stalled() const { return transport_->StalledFor() >= kStalledAfter; }
@@ -377,6 +360,7 @@ Status ClientLink::OnFrame(const proto::FrameView& frame) {
 }
 
 void ClientLink::OnResponse(const proto::CommandView& view) {
+  if (peer_ == Peer::kUnknown || peer_ == Peer::kProbed) IdentifyPeer(view);
   const bool more = (view.flag & proto::kFlagInParts) != 0;
   const auto found = calls_.find(view.opaque);
   // No call matches this response: it is late, a duplicate or unsolicited.

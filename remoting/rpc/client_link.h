@@ -21,9 +21,11 @@ namespace orbitmq::net {
 
 class ClientLink;
 
-// The protocol has no ping, but every server responds to an unknown request code, so this code is
+// The protocol has no ping, but every server since 5.0 responds to an unknown request code, so this code is
 // deliberately absent from codes.def.
 inline constexpr int32_t kPingRequestCode = 900000;
+// A connection is closed after this many idle ticks, which together make RpcClientOptions::idle_timeout.
+inline constexpr int kLinkIdleTicksMax = 4;
 
 // One call, from Call() until it completes. A one-way request completes when it is written to the connection.
 struct ClientCall final : DeadlineWheel::Entry {
@@ -85,6 +87,9 @@ struct ClientCore final : std::enable_shared_from_this<ClientCore> {
 
 // The connection to one endpoint. It is opened on demand and kept while it is in use. A connection that
 // Liveness finds dead is aborted; the next call resolves the host name again and reconnects.
+//
+// Once a response has revealed one of Apache's 4.x servers (apache4_peers.h), the link answers the newer
+// requests itself, with REQUEST_CODE_NOT_SUPPORTED.
 // Threads: the loop.
 class ClientLink final : public ConnectionEvents {
  public:
@@ -107,6 +112,8 @@ class ClientLink final : public ConnectionEvents {
 
  private:
   enum class State : uint8_t { kDown, kConnecting, kUp };
+  // What the first response on this connection has revealed.
+  enum class Peer : uint8_t { kUnknown, kProbed, kApache4, kCurrent };
   // Why a link closed. Determines the status of its pending calls.
   enum class CloseCause : uint8_t { kBroken, kShutdown };
 
@@ -123,7 +130,12 @@ class ClientLink final : public ConnectionEvents {
   void ReleaseSentFrames();
   void ScheduleLivenessCheck();
   void CheckLiveness();
-  void Ping();
+  // Sends a request whose response is ignored.
+  void Ping(int32_t code);
+  // The pending calls that a 4.x server would not understand, oldest first.
+  std::vector<Opaque> CallsUnknownToApache4() const;
+  void IdentifyPeer(const proto::CommandView& response);
+  void RejectLater(std::unique_ptr<ClientCall> call);
   // Returns whether TCP has been retransmitting for longer than a single lost packet would explain.
   bool Stalled() const;
   void DropDeadConnection(std::string_view symptom);
@@ -140,6 +152,7 @@ class ClientLink final : public ConnectionEvents {
   ClientCore& core_;
   const Endpoint to_;
   State state_ = State::kDown;
+  Peer peer_ = Peer::kUnknown;
   std::unique_ptr<Connection> connection_;
   Transport* transport_ = nullptr;  // Points into connection_.
   Liveness liveness_;

@@ -2,6 +2,7 @@
 // How a slave's view of its replica group follows NOTIFY_MIN_BROKER_ID_CHANGE.
 #include "broker/standby/replica_group.h"
 #include "test/broker/broker_fixture.h"
+#include "test/sim/apache4_server.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -62,6 +63,29 @@ TEST_F(ReplicaGroupTest, Notification_OtherGroupOrNoIdOrStopped_IsIgnored) {
   OnLoop([this] { group_.Stop(); });
   Notify(master_down_);
   EXPECT_EQ(changes_, 0);
+}
+
+TEST_F(ReplicaGroupTest, Apache4Nameserver_MembersComeFromTheClusterView) {
+  const std::map<BrokerId, std::string> members = {{0, "m:1"}, {2, "s:1"}};
+  proto::ClusterInfo view;
+  view.broker_addr_table["g"].broker_addrs = members;
+  view.broker_addr_table["other"].broker_addrs = {{0, "o:1"}};
+  const Endpoint address{kBrokerIp, 9999};
+  const sim::Apache4Server old(env_, address,
+                               {{proto::RequestCode::kGetRouteinfoByTopic, ""},
+                                {proto::RequestCode::kGetBrokerClusterInfo, proto::EncodeBody(view)}});
+  net::RouteResolver resolver({env_, *loop_, *rpc_, {address}});
+  ReplicaGroup group({env_, *loop_, options_, identity_, *rpc_, resolver});
+  int answers = 0;
+  const auto expect_members = [&](const Result<proto::BrokerMemberGroup>& found) {
+    answers += found.ok() && found->broker_addrs == members ? 1 : 0;
+  };
+  OnLoop([&] {
+    group.QueryNameserver(address, std::chrono::seconds(2), expect_members);
+    group.Query(std::chrono::seconds(2), expect_members);
+  });
+  Run(std::chrono::seconds(1));
+  EXPECT_EQ(answers, 2);
 }
 
 }  // namespace

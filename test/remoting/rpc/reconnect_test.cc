@@ -14,6 +14,7 @@
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/rpc/rpc_server.h"
 #include "remoting/transport/liveness.h"
+#include "test/sim/apache4_server.h"
 #include "test/sim/sim_env.h"
 
 namespace orbitmq::net {
@@ -68,6 +69,7 @@ class ReconnectTest : public testing::Test {
     StatusCode code = StatusCode::kOk;
     std::string text;
     Duration elapsed{};
+    int32_t response_code = 0;
   };
   Outcome Call(Duration timeout, int32_t code = 1) {
     const MonoTime start = scheduler_->now();
@@ -75,7 +77,8 @@ class ReconnectTest : public testing::Test {
     proto::Command request;
     request.code = code;
     client_->Call(target_, std::move(request), timeout, [&](Result<proto::Command> reply) {
-      outcome = Outcome{reply.status().code(), std::string(reply.status().text()), scheduler_->now() - start};
+      outcome = Outcome{reply.status().code(), std::string(reply.status().text()), scheduler_->now() - start,
+                        reply.ok() ? reply->code : -1};
     });
     scheduler_->RunUntil(start + timeout + seconds(1), [&] { return outcome.has_value(); });
     EXPECT_TRUE(outcome.has_value());
@@ -246,6 +249,33 @@ TEST_F(ReconnectTest, LongPoll_PeerRespondsToPings_KeepsTheConnection) {
   Serve();
   EXPECT_GE(Call(seconds(100), kLongPoll).elapsed, seconds(100));
   EXPECT_EQ(Call(seconds(1)).code, StatusCode::kOk);
+  EXPECT_EQ(network_->counters().connects, 1u);
+}
+
+TEST_F(ReconnectTest, Apache4_NewerRequest_IsRejectedWithoutWaiting) {
+  constexpr int32_t kNewer = proto::RequestCode::kGetBrokerMemberGroup;
+  {
+    sim::Apache4Server old(*server_env_, kServer, {{proto::RequestCode::kGetRouteinfoByTopic, ""}});
+    const Outcome first = Call(seconds(3), kNewer);
+    EXPECT_EQ(first.response_code, proto::ResponseCode::kRequestCodeNotSupported) << first.text;
+    EXPECT_LT(first.elapsed, seconds(1));
+    EXPECT_EQ(Call(milliseconds(10), kNewer).response_code, proto::ResponseCode::kRequestCodeNotSupported);
+    EXPECT_EQ(old.received(kNewer), 1);
+  }
+  // A newer server takes over the address.
+  Run(seconds(1));
+  Serve();
+  ASSERT_EQ(Call(seconds(1)).code, StatusCode::kOk);
+  server_env_->Pause(seconds(2));
+  EXPECT_EQ(Call(seconds(1), kNewer).code, StatusCode::kUnknown) << "the request must be sent again";
+  Run(seconds(2));
+}
+
+TEST_F(ReconnectTest, Apache4_LongPollAtBrokerThatIgnoresUnknownCodes_KeepsTheConnection) {
+  sim::Apache4Server old(*server_env_, kServer,
+                         {{1, ""}, {proto::RequestCode::kGetSystemTopicListFromBroker, ""}});
+  ASSERT_EQ(Call(seconds(1)).code, StatusCode::kOk);
+  EXPECT_GE(Call(seconds(100), kLongPoll).elapsed, seconds(100));
   EXPECT_EQ(network_->counters().connects, 1u);
 }
 
