@@ -107,7 +107,11 @@ Status ResetOffsetsAt(AdminRpc& rpc, const Endpoint& master, const OffsetReset& 
     moved.queues.insert(reply->offset_table.begin(), reply->offset_table.end());
     return {};
   }
-  if (reply.status().wire_code() != proto::ResponseCode::kConsumerNotOnline) return reply.status();
+  int32_t code = reply.status().wire_code();
+  // Apache 4.x fails before it looks for members if the group lacks an offset in some queue.
+  if (code == proto::ResponseCode::kSystemError && proto::RemarkOf(reply.status()).ends_with("> not exist"))
+    code = rpc.Call(&net::AdminStub::GetConsumers, master, reset.group).status().wire_code();
+  if (code != proto::ResponseCode::kConsumerNotOnline) return reply.status();
   moved.by_offsets = true;
   const auto plan = PlanOffsetReset(rpc, master, reset);
   if (!plan.ok()) return plan.status();

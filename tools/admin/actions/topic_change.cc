@@ -55,6 +55,8 @@ Status ReportDrainingQueues(Cluster& cluster, const std::vector<Endpoint>& broke
   if (cluster.dry_run()) return {};
   for (const Endpoint& broker : brokers) {
     const auto config = cluster.admin().Call(&net::AdminStub::GetTopic, broker, topic);
+    // Apache 4.x lacks the request, and keeps no such queues.
+    if (config.status().wire_code() == proto::ResponseCode::kRequestCodeNotSupported) continue;
     if (!config.ok()) return config.status();
     if (!config->kept_queue_nums) continue;
     const auto unread = DescribeDrainingQueues(cluster, broker, topic, *config->kept_queue_nums);

@@ -4,14 +4,13 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "remoting/protocol/codes.h"
 
 namespace orbitmq::tools {
 
 Status CheckTopicIsKnown(Cluster& cluster, const std::vector<Endpoint>& brokers, const std::string& topic) {
   if (brokers.empty()) return {};
-  for (const auto& config : cluster.admin().CallAll(&net::AdminStub::GetTopic, brokers, topic)) {
-    if (config.status().wire_code() != proto::ResponseCode::kTopicNotExist) return {};
+  for (const auto& found : cluster.admin().CallAll(&net::AdminStub::FindTopic, brokers, topic)) {
+    if (!found.ok() || *found) return {};
   }
   return {StatusCode::kNotFound, StrCat("no broker has the topic ", Printable(topic))};
 }

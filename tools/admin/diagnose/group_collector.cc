@@ -75,8 +75,11 @@ std::multimap<std::string, Endpoint> AddMessageAges(Cluster& cluster, const std:
       continue;
     }
     for (const proto::QueueTimeSpan& span : spans[i]->consume_time_span_set) {
+      // If the group has no offset, Apache's broker reports the time since the epoch.
+      const bool since_epoch = span.min_time_stamp > 0 && span.delay_time > span.min_time_stamp;
+      const int64_t waited_ms = span.delay_time - (since_epoch ? span.min_time_stamp : 0);
       for (GroupQueue& queue : snapshots.at(header.group)->queues) {
-        if (queue.queue == span.message_queue) queue.waited_ms = std::max<int64_t>(span.delay_time, 0);
+        if (queue.queue == span.message_queue) queue.waited_ms = std::max<int64_t>(waited_ms, 0);
       }
     }
   }

@@ -57,7 +57,8 @@ Status ShowProgress(Session& session, const std::string& group) {
   session.out().TableHeader(shape);
   for (const auto& [queue, offset] : stats.offset_table) {
     const int64_t diff = offset.broker_offset - offset.consumer_offset;
-    const int64_t in_flight = offset.pull_offset - offset.consumer_offset;
+    // Apache 4.x reports no pull offset.
+    const int64_t in_flight = std::max<int64_t>(offset.pull_offset - offset.consumer_offset, 0);
     diff_total += diff;
     in_flight_total += in_flight;
     std::vector<Cell> row = {Cell::Truncated(queue.topic, 64), Cell::Truncated(queue.broker_name, 32),
