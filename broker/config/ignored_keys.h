@@ -276,7 +276,8 @@ inline constexpr RejectedKey kRejectedBrokerKeys[] = {
      "resolving one DNS name to several controllers is not supported: list all controllers in "
      "controllerAddr"},
     {"enableDLegerCommitLog", "false",
-     "Raft replication of the commit log is not supported: use brokerRole SYNC_MASTER with slaves"},
+     "OrbitMQ cannot use a DLedger store: add replica groups with mqadmin initCluster --join, and then empty "
+     "Apache's with mqadmin drainBroker"},
     {"fetchNameSrvAddrByDnsLookup", "false", kNoNamesrvDiscovery},
     {"fetchNamesrvAddrByAddressServer", "false", kNoNamesrvDiscovery},
     {"lockInStrictMode", "false",

@@ -93,6 +93,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kRocksDbPopState, "kvStore/", kKeep, kOmit, kReplace, kNone},
     {kRocksDbQueues, "consumequeue_rocksdb/", kKeep, kOmit, kReplace, kNone},
     {kRocksDbIndexes, "rocksdbstore/", kKeep, kOmit, kReplace, kNone},
+    {kDLedgerLog, "dledger-*", kKeep, kOmit, kReplace, kNone},
 };
 
 constexpr bool EachFileHasItsRule() {

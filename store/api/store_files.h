@@ -87,6 +87,7 @@ enum class StoreFile : uint8_t {
   kRocksDbPopState,
   kRocksDbQueues,
   kRocksDbIndexes,
+  kDLedgerLog,
 
   kCount,
 };

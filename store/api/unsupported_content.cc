@@ -52,6 +52,22 @@ Result<bool> HoldsRocksDbRecords(FileSystem& files, const std::string& directory
   });
 }
 
+// Such a store would otherwise look like one whose commit log is missing.
+Status CheckNotDLedger(FileSystem& files, const std::string& root) {
+  const auto listed = files.List(root);
+  // Whoever opens the directory next explains that error better.
+  if (!listed.ok()) return {};
+  for (const DirEntry& entry : *listed) {
+    if (!entry.is_directory || !entry.name.starts_with(RelativePath(StoreFile::kDLedgerLog))) continue;
+    return {StatusCode::kNotSupported,
+            StrCat(root, " is a DLedger store (see ", entry.name,
+                   "), whose log only Apache's broker can read. Keep that broker running on it, add "
+                   "OrbitMQ replica groups with mqadmin initCluster --join, and then empty Apache's groups "
+                   "with mqadmin drainBroker. Nothing was changed")};
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<UnsupportedContent>> FindUnsupportedContent(FileSystem& files, std::string_view root,
@@ -79,6 +95,7 @@ Result<std::vector<UnsupportedContent>> FindUnsupportedContent(FileSystem& files
 }
 
 Status CheckFormatLevel(FileSystem& files, std::string_view root, const Release& release) {
+  if (Status plain = CheckNotDLedger(files, std::string(root)); !plain.ok()) return plain;
   return ReadFormatLevel(files, PathOf(root, StoreFile::kFormatLevel), release).status();
 }
 

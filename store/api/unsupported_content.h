@@ -29,8 +29,8 @@ using DescribeTopics = std::string (*)(std::string_view json);
 Result<std::vector<UnsupportedContent>> FindUnsupportedContent(FileSystem& files, std::string_view root,
                                                                DescribeTopics describe);
 
-// Fails like ReadFormatLevel (common/env/format_level.h). Call it before anything else reads or changes the
-// directory. Blocks.
+// Fails like ReadFormatLevel (common/env/format_level.h), and with kNotSupported for a store whose log is in
+// Apache's DLedger format. Call it before anything else reads or changes the directory. Blocks.
 Status CheckFormatLevel(FileSystem& files, std::string_view root, const Release& release = ThisRelease());
 
 }  // namespace orbitmq::store
