@@ -2,6 +2,7 @@
 #include "broker/failover/static_role.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "broker/standby/pull_redirector.h"
@@ -165,12 +166,32 @@ Async<bool> StaticRole::HasLogOfDemotedMaster() {
       peer->ha_client_runtime_info.max_offset == deps_.store.watermarks().appended.value;
 }
 
+// MergeFromSlaves comes too late for these tables, so a planned switch would bring back a user that was
+// deleted since this slave's last copy.
+void StaticRole::CopyFromDemotedMaster(Completion<Done> done) {
+  TableList tables;
+  std::ranges::copy_if(deps_.tables, std::back_inserter(tables),
+                       [](const TableRow& row) { return row.table.outdates_previous_master(); });
+  auto on_fetched = [this, done = std::move(done)](const Status& status, std::string_view table) mutable {
+    if (!status.ok()) {
+      deps_.env.log().Warn("cannot copy the last changes of the previous master",
+                           {{"table", table}, {"error", status.ToString()}});
+    }
+    done(Done{});
+  };
+  slave_table_fetch_.Start(
+      last_master_, CopySteps(tables, {CopySource::Kind::kSlaveThatMayBeAhead, last_master_, deps_.store}),
+      std::move(on_fetched));
+}
+
 Async<Done> StaticRole::Promote(BrokerRole role) {
   const BrokerId old_id = deps_.options.Get()->broker_id;
   const Result<Done> left = co_await LeaveRole();
   if (!left.ok()) co_return left;
   const Result<bool> complete = co_await HasLogOfDemotedMaster();
   const RoleMachine::PromotionSteps steps{.may_lack_messages = !complete.ok() || !*complete};
+  if (!steps.may_lack_messages)
+    (void)co_await Await<Done>([&](auto done) { CopyFromDemotedMaster(std::move(done)); });
   const Result<Done> promoted = co_await role_.Promote(role, steps);
   if (!promoted.ok()) {
     role_.AbortPromotion();

@@ -62,6 +62,7 @@ class StaticRole final : public RolePolicy {
   Status CheckChange(BrokerRole role) const;
   Async<Done> RequireMasterDown();
   Async<bool> HasLogOfDemotedMaster();
+  void CopyFromDemotedMaster(Completion<Done> done);
   Async<Done> Promote(BrokerRole role);
   Async<Done> Demote(BrokerId id);
   // Resumes the previous role after the store failed to switch to the new one. Returns `why`.

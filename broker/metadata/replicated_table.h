@@ -25,6 +25,9 @@ class ReplicatedTable {
 
   // Called when the broker's role changes.
   virtual void SetFollower(bool follower) = 0;
+  // Whether a promotion with fixed roles makes this table newer than the previous master's, whatever it
+  // lacks.
+  virtual bool outdates_previous_master() const { return false; }
   // Called when this broker is elected, before SetFollower. Makes its table newer than those of all earlier
   // masters.
   virtual void BeginEpoch(int64_t epoch) = 0;

@@ -55,6 +55,7 @@ class RetentionTable final : public ReplicatedTable {
   bool follower() const { return version_.follower(); }
 
   void SetFollower(bool follower) override;
+  bool outdates_previous_master() const override { return true; }
   void BeginEpoch(int64_t epoch) override;
   void Flush(Completion<Done> done) override;
   std::vector<CopyStep> CopyFrom(const CopySource& source) override;

@@ -51,6 +51,7 @@ class SharedTable : public ReplicatedTable, public net::TableCopy {
   bool joined() const final;
 
   void SetFollower(bool follower) final;
+  bool outdates_previous_master() const final { return true; }
   void BeginEpoch(int64_t epoch) final;
   std::vector<CopyStep> CopyFrom(const CopySource& source) override;
   proto::DataVersion version() const final { return version_.Get(); }
