@@ -113,8 +113,10 @@ Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
       cluster.admin().Call(&net::ArchiveStub::GetReport, master, proto::GetArchiveReportRequestHeader{});
   if (!archive.ok()) return archive.status();
   plan.archive = *archive;
-  // Without moves, an unsupported listing is only an obstacle in the inspection.
-  if (!options.move_timers_after) return plan;
+  const auto runtime = cluster.admin().Call(&net::AdminStub::GetRuntimeStats, master);
+  if (!runtime.ok()) return runtime.status();
+  plan.is_apache = IsApacheBroker(runtime->table);
+  if (!options.move_timers_after || plan.is_apache) return plan;
   if (Status counted = CountTimersOfDrain(cluster, *options.move_timers_after, plan); !counted.ok())
     return counted;
   return plan;

@@ -29,6 +29,7 @@ struct DrainPlan {
   int64_t timers_to_move = 0;  // A destination can still reject some of them.
   int64_t timers_without_destination = 0;
   proto::ArchiveReportBody archive{};
+  bool is_apache = false;  // Its timer messages cannot be moved.
 };
 // Changes nothing. Fails if the replica group has no reachable master.
 Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options);

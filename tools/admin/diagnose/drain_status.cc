@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "common/config/config.h"
 #include "common/message/names.h"
 #include "remoting/stubs/lite_admin_stub.h"
+#include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/messages/pending_timers.h"
 
 namespace orbitmq::tools {
@@ -37,11 +37,17 @@ class DrainInspection final {
 
   // Reads the places where messages wait before the topics that they move to.
   void Run() {
-    AddTransactions();
-    AddTimers();
-    const auto runtime = cluster_.admin().Call(&net::AdminStub::GetRuntimeStats, master_);
+    auto runtime = cluster_.admin().Call(&net::AdminStub::GetRuntimeStats, master_);
     if (!runtime.ok()) return Unknown("the broker's state", runtime.status());
+    is_apache_ = IsApacheBroker(runtime->table);
+    if (!is_apache_) {
+      AddTransactions();
+      AddTimers();
+      runtime = cluster_.admin().Call(&net::AdminStub::GetRuntimeStats, master_);
+      if (!runtime.ok()) return Unknown("the broker's state", runtime.status());
+    }
     AddRuntime(runtime->table);
+    if (is_apache_) AddApacheInternals(runtime->table);
     AddTopics();
   }
 
@@ -79,7 +85,51 @@ class DrainInspection final {
     StrAppend(status_.write_marker, " timers ", *queue_ends.begin());
   }
 
+  // The messages at or after `from` in a queue, whose topic need not be in the broker's table.
+  int64_t CountInQueue(std::string_view topic, int32_t queue_id, int64_t from) {
+    AdminConnection& admin = cluster_.admin();
+    const auto min = admin.Call(&net::BrokerStub::GetMinOffset, master_, std::string(topic), queue_id);
+    const auto max = admin.Call(&net::BrokerStub::GetMaxOffset, master_, std::string(topic), queue_id);
+    if (min.ok() && max.ok()) return std::max<int64_t>(0, *max - std::max({*min, from, int64_t{0}}));
+    Unknown(StrCat("the offsets of ", topic), min.ok() ? max.status() : min.status());
+    return 0;
+  }
+
+  // Apache's broker can list neither transactions nor timer messages, so this goes by its internal queues.
+  void AddApacheInternals(std::map<std::string, std::string> info) {
+    const auto text = cluster_.admin().Call(&net::AdminStub::GetConfig, master_);
+    if (!text.ok()) return Unknown("the broker's options", text.status());
+    auto config = ParseProperties(*text);
+    const auto offsets = cluster_.admin().Call(&net::AdminStub::GetAllConsumerOffsets, master_);
+    if (!offsets.ok()) return Unknown("the committed offsets", offsets.status());
+    // The periodic check passes a half message only once its transaction has ended.
+    auto checked = offsets->offset_table;
+    const int64_t next = checked[StrCat(names::kTransHalfTopic, "@", names::kTransConsumerGroup)][0];
+    Add({.kind = "transactions", .count = CountInQueue(names::kTransHalfTopic, 0, next)});
+    // The topic table has 18 queues, however many levels there are.
+    int64_t delayed = 0;
+    const auto level_count = std::ssize(Split(Trim(config["messageDelayLevel"]), ' '));
+    for (int32_t id = 0; id < level_count; ++id)
+      delayed += CountInQueue(names::kScheduleTopic, id, delay_offsets_[id]);
+    Add({.kind = "delayed", .count = delayed});
+    // Each recall lowers the counter, whether or not it cancels a message. Pop also uses the timers.
+    const int64_t counted = ParseInt<int64_t>(info["timerCongestNum"]).value_or(0);
+    Add({.kind = "timers", .count = counted});
+    if (info.contains("timerCongestNum") && CountInQueue(names::kWheelTimerTopic, 0, 0) > 0) {
+      status_.obstacles.push_back(
+          StrCat("not checked: timer messages and unacknowledged popped messages, which Apache's broker only "
+                 "estimates (now ",
+                 counted, "); wait until the last one is due and consumed"));
+    }
+    for (const char* key : {"timerRocksDBEnable", "transRocksDBEnable", "popConsumerKVServiceEnable",
+                            "enablePopBufferMerge", "enableLmq"}) {
+      if (config[key] == "true")
+        status_.obstacles.push_back(StrCat("not checked: the messages that ", key, "=true keeps elsewhere"));
+    }
+  }
+
   void AddRuntime(std::map<std::string, std::string> info) {
+    info.emplace("brokerActive", "true");  // Apache 4.x does not report it.
     if (info["brokerActive"] != "true" || info["haRole"] == "slave")
       status_.obstacles.push_back(StrCat(master_.ToString(), " is not an active master"));
     if (info.contains("timerError"))
@@ -111,7 +161,9 @@ class DrainInspection final {
     }
     std::vector<std::pair<Endpoint, std::string>> calls;
     for (const auto& [topic, config] : topics->topic_config_table) {
-      if (!IsSystemTopic(topic) || topic == names::kScheduleTopic || topic == names::kTransCheckMaxTimeTopic)
+      const bool internal = IsSystemTopic(topic) || (is_apache_ && topic.starts_with("RMQ_SYS_"));
+      if (!internal || (topic == names::kScheduleTopic && !is_apache_) ||
+          topic == names::kTransCheckMaxTimeTopic)
         calls.emplace_back(master_, topic);
     }
     const auto all_stats = cluster_.admin().CallEach(&net::AdminStub::GetTopicStats, calls);
@@ -182,6 +234,7 @@ class DrainInspection final {
   Cluster& cluster_;
   const Endpoint master_;
   DrainStatus& status_;
+  bool is_apache_ = false;
   proto::QueueOffsetMap delay_offsets_;  // The next message to deliver in each queue of the schedule topic.
 };
 
@@ -207,12 +260,8 @@ Result<DrainTarget> FindDrainTarget(Cluster& cluster, const std::string& broker_
 Result<int32_t> FetchBrokerPermission(Cluster& cluster, const Endpoint& replica) {
   const auto text = cluster.admin().Call(&net::AdminStub::GetConfig, replica);
   if (!text.ok()) return text.status();
-  const auto entries = orbitmq::ParseProperties(*text, replica.ToString());
-  if (!entries.ok()) return entries.status();
-  for (const ConfigEntry& entry : *entries) {
-    if (entry.key != "brokerPermission") continue;
-    if (const auto permission = ParseInt<int32_t>(entry.value)) return *permission;
-  }
+  if (const auto permission = ParseInt<int32_t>(ParseProperties(*text)["brokerPermission"]))
+    return *permission;
   return Status(StatusCode::kCorrupt, StrCat(replica.ToString(), " reports no brokerPermission"));
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -20,6 +21,11 @@ struct DrainTarget {
 };
 // Returns kNotFound if no broker of that name is registered.
 Result<DrainTarget> FindDrainTarget(Cluster& cluster, const std::string& broker_name);
+
+// Whether the broker with this runtime information is Apache's.
+inline bool IsApacheBroker(const std::map<std::string, std::string>& runtime) {
+  return !runtime.contains("haRole");
+}
 
 // The replica's current brokerPermission.
 Result<int32_t> FetchBrokerPermission(Cluster& cluster, const Endpoint& replica);

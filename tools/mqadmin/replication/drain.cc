@@ -87,7 +87,7 @@ Status UndoDrain(Session& session) {
 
 Status RunDrainBroker(Session& session) {
   if (session.args().Has("undo")) return UndoDrain(session);
-  const auto options = ReadDrainOptions(session.args());
+  auto options = ReadDrainOptions(session.args());
   if (!options.ok()) return options.status();
   const auto plan = PlanDrain(session.cluster(), *options);
   session.ClearProgress();
@@ -95,6 +95,7 @@ Status RunDrainBroker(Session& session) {
   if (session.process().release_interrupts != nullptr && session.process().release_interrupts())
     return {StatusCode::kCancelled, "interrupted"};
   if (!plan.ok()) return plan.status();
+  if (plan->is_apache) options->move_timers_after.reset();
   WarnAboutDrainedTopics(session, *plan);
   const std::string& name = options->broker_name;
   const std::string permission = StrCat("the write permission of ", name, " on ",
