@@ -42,6 +42,7 @@ orbitmq_module(NAME admin COLD
     admin/actions/election.cc
     admin/actions/extend_topics.cc
     admin/actions/group_change.cc
+    admin/actions/import_metadata.cc
     admin/actions/move_timers.cc
     admin/actions/offset_reset.cc
     admin/actions/order_conf.cc
@@ -141,6 +142,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/cluster/format_level.cc
     mqadmin/cluster/health.cc
     mqadmin/cluster/limits.cc
+    mqadmin/cluster/migration_check.cc
     mqadmin/cluster/namesrv.cc
     mqadmin/commands/completion.cc
     mqadmin/commands/help.cc
@@ -188,10 +190,12 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/rotation_steps.cc
     mqadmin/security/security_directory.cc
     mqadmin/security/user.cc
+    mqadmin/security/user_file.cc
     mqadmin/session/export_file.cc
     mqadmin/session/session.cc
     mqadmin/setup/cluster_bucket.cc
     mqadmin/setup/cluster_files.cc
+    mqadmin/setup/cluster_join.cc
     mqadmin/setup/cluster_layout.cc
     mqadmin/setup/init_cluster.cc
     mqadmin/text/line_source.cc
@@ -201,7 +205,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/topics/top.cc
     mqadmin/topics/topic.cc
     mqadmin/topics/topic_change.cc
-  DEPS console admin load client s3 stubs remoting protocol common
+  DEPS console admin load client store s3 stubs remoting protocol common
   LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
 target_sources(orbitmq_mqadmin_parts PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/setup_assets.cc")
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

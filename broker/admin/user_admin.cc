@@ -25,17 +25,6 @@ Status UserRejection(const Text&... text) {
   return {StatusCode::kInvalidArgument, StrCat(text...)};
 }
 
-Status CheckUserName(std::string_view name) {
-  constexpr int32_t kInvalid = proto::ResponseCode::kInvalidParameter;
-  if (IsBlank(name)) return UserError(kInvalid, "The username is blank");
-  if (name.size() > limits::kUserNameBytesMax || Printable(name, limits::kUserNameBytesMax) != name) {
-    return UserError(kInvalid, "The username must have at most ", limits::kUserNameBytesMax,
-                     " bytes of UTF-8, without control characters");
-  }
-  if (name == net::kServerAccessKey) return UserError(kInvalid, "The username is reserved for servers");
-  return {};
-}
-
 struct Choice {
   std::string_view field;
   std::string_view if_true;
@@ -116,7 +105,7 @@ Result<EntryChange> UserAdmin::PlanChange(const proto::CommandView& request) {
 
 Result<EntryChange> UserAdmin::PutUser(const proto::CommandView& request) {
   const std::string_view name = request.Ext("username").value_or("");
-  if (Status valid = CheckUserName(name); !valid.ok()) return valid;
+  if (Status valid = net::CheckUserName(name); !valid.ok()) return valid;
   if (deps_.users.IsRecoveryUser(name)) return RecoveryUserRejection();
   const auto info = proto::DecodeBody<proto::UserInfo>(request.body);
   // The parser's text could quote the password.
@@ -156,7 +145,7 @@ Status UserAdmin::ChangePassword(const proto::CommandView& request, const std::s
 
 Result<EntryChange> UserAdmin::DeleteUser(std::string_view name) {
   if (IsBlank(name)) return UserRejection("username can not be blank");
-  if (!CheckUserName(name).ok()) return EntryChange{};  // No such user can exist.
+  if (!net::CheckUserName(name).ok()) return EntryChange{};  // No such user can exist.
   if (deps_.users.IsConfigured(name)) {
     return UserRejection(
         "The user is defined in the broker's configuration. Disable the user, or remove it "
@@ -216,7 +205,7 @@ Result<std::string> UserAdmin::Query(const proto::CommandView& request) const {
   const auto field = [&request](std::string_view key) { return request.Ext(key).value_or(""); };
   switch (request.code) {
     case proto::RequestCode::kAuthGetUser: {
-      if (IsBlank(field("username"))) return CheckUserName({});
+      if (IsBlank(field("username"))) return net::CheckUserName({});
       const UserRef user = deps_.users.Find(field("username"));
       return user == nullptr || deps_.users.IsRecoveryUser(user->name) ? std::string()
                                                                        : proto::EncodeBody(InfoOf(*user));

@@ -35,10 +35,6 @@ inline constexpr size_t kEpochsMax = 1000;
 inline constexpr int64_t kDedupQueueBytesMax = int64_t{64} << 20;
 inline constexpr size_t kUnindexedDedupIdsMax = 100'000;
 
-// Access control. A change that exceeds one of the first three limits is rejected.
-inline constexpr size_t kUserNameBytesMax = 128;
-inline constexpr size_t kUserBytesMax = 30'000;  // A user and their ACL, as JSON. It fits into one record.
-inline constexpr size_t kUserTableBytesMax = size_t{4} << 20;  // All users. They fit into one frame.
 // Requests whose user is remembered. A reply to an older one fails if several users have its client id.
 inline constexpr size_t kRememberedRequestsMax = 32'768;
 

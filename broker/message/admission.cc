@@ -9,6 +9,7 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "common/message/recall_handle.h"
+#include "remoting/access/limits.h"
 
 namespace orbitmq::broker {
 namespace {

@@ -4,30 +4,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/config/limits.h"
-#include "common/base/base64.h"
-#include "common/base/crc32.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "remoting/access/limits.h"
 #include "remoting/protocol/bodies/security/stored_users.h"
 
 namespace orbitmq::broker {
 namespace {
 
 static_assert(limits::kUserBytesMax + 64 <= kTableChangeBytesMax, "an encrypted user must fit into a record");
-
-Result<proto::StoredUsers> DecryptUsers(const net::ClusterKey& key, std::string_view snapshot) {
-  const auto envelope = proto::DecodeBody<proto::EncryptedUsers>(snapshot);
-  if (!envelope.ok()) return envelope.status();
-  if (envelope->format != proto::EncryptedUsers().format)
-    return Status(StatusCode::kNotSupported, "the users were written by a newer version of OrbitMQ");
-  const auto ciphertext = FromBase64(envelope->encrypted);
-  if (!ciphertext || Crc32(envelope->encrypted) != envelope->crc32)
-    return Status(StatusCode::kCorrupt, "checksum mismatch");
-  const auto json = key.Decrypt(*ciphertext);
-  if (!json.ok()) return json.status().Annotate("check clusterKeyFile");
-  return proto::DecodeBody<proto::StoredUsers>(*json);
-}
 
 }  // namespace
 
@@ -91,13 +76,9 @@ std::vector<UserRef> UserTable::List() const {
 }
 
 Result<EntryChange> UserTable::PlanPut(const User& user) const {
-  const std::string json = proto::EncodeBody(net::ToStoredUser(user));
-  if (json.size() > limits::kUserBytesMax) {
-    return Status(StatusCode::kResourceExhausted,
-                  StrCat("the user and their ACL would take ", json.size(), " bytes, but the limit is ",
-                         limits::kUserBytesMax, "; replace entries with a prefix such as Topic:orders-*"));
-  }
-  size_t table_bytes = json.size();
+  const Result<std::string> json = net::EncodeUser(user);
+  if (!json.ok()) return json.status();
+  size_t table_bytes = json->size();
   const MutexLock lock(mutex_);
   for (const auto& [name, entry] : stored_) table_bytes += name == user.name ? 0 : entry.encoded_bytes;
   // Disabling a user must always be possible.
@@ -106,7 +87,7 @@ Result<EntryChange> UserTable::PlanPut(const User& user) const {
                   StrCat("all users and ACLs together would exceed ", limits::kUserTableBytesMax,
                          " bytes; delete unused users"));
   }
-  return EntryChange{user.name, json};
+  return EntryChange{user.name, *json};
 }
 
 Status UserTable::Change(const EntryChange& change) {
@@ -169,9 +150,7 @@ std::string UserTable::Snapshot() const {
     for (const auto& [name, entry] : stored_) users.push_back(entry.user);
   }
   for (const UserRef& user : users) table.users.push_back(net::ToStoredUser(*user));
-  proto::EncryptedUsers envelope{.encrypted = Base64(key()->Encrypt(proto::EncodeBody(table)))};
-  envelope.crc32 = Crc32(envelope.encrypted);
-  return proto::EncodeBody(envelope);
+  return net::EncryptUsers(*key(), table);
 }
 
 std::vector<CopyStep> UserTable::CopyFrom(const CopySource& source) {
@@ -179,7 +158,7 @@ std::vector<CopyStep> UserTable::CopyFrom(const CopySource& source) {
 }
 
 Result<bool> UserTable::Install(std::string_view snapshot) {
-  const auto table = DecryptUsers(*key(), snapshot);
+  const auto table = net::DecryptUsers(*key(), snapshot);
   if (!table.ok()) return table.status();
   Entries entries;
   for (const proto::StoredUser& stored : table->users) {

@@ -110,8 +110,8 @@ if [ $# -gt 0 ]; then
   systemctl start "$@"
   systemctl -q enable "$@" # Last, so that a repeated run finishes an interrupted one.
 fi
-for file in broker-*.conf; do
-  [ -f "$file" ] || continue
+for file in *.conf; do
+  [ "$file" != namesrv.conf ] || continue
   timer=orbitmq-backup@${file%.conf}.timer
   case " $scheduled " in
     *" ${file%.conf} "*) systemctl -q enable --now "$timer" ;;

@@ -66,7 +66,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-all=$(sed -n 's/^\(broker-.\)=.*/\1/p' layout.conf)
+all=$(sed -n -E '/^(hosts|controllers|join)=/d; s/^([A-Za-z0-9_-]+)=.*/\1/p' layout.conf)
 # shellcheck disable=SC2086 # One word for each group.
 [ $# -gt 0 ] || set -- $all
 for group in "$@"; do

@@ -33,7 +33,7 @@ constexpr std::string_view kNoJavaClasses =
     "OrbitMQ cannot load Java classes and always uses its own user table: remove this key";
 constexpr std::string_view kNoAclFile =
     "the broker does not read plain_acl.yml: set authenticationEnabled and authorizationEnabled instead, and "
-    "import the accounts with mqadmin importAcl";
+    "import the accounts with mqadmin importAcl --broker-conf before you start it";
 constexpr RejectedKey kRejectedAccessKeys[] = {
     {"aclEnable", "false", kNoAclFile},
     {"migrateAuthFromV1Enabled", "false", kNoAclFile},

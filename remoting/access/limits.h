@@ -7,6 +7,11 @@
 
 namespace orbitmq::limits {
 
+// A change that exceeds one of these three limits is rejected.
+inline constexpr size_t kUserNameBytesMax = 128;
+inline constexpr size_t kUserBytesMax = 30'000;  // A user and their ACL, as JSON. It fits into one record.
+inline constexpr size_t kUserTableBytesMax = size_t{4} << 20;  // All users. They fit into one frame.
+
 // Pairs of an address and a user name whose failed authentications are remembered. A new pair replaces the
 // one that is closest to being forgotten, among the names of unknown users first.
 inline constexpr size_t kFailingLoginsMax = 16'384;

@@ -1,7 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/access/user.h"
 
+#include "common/base/base64.h"
+#include "common/base/crc32.h"
+#include "common/base/strings.h"
+#include "remoting/access/limits.h"
+#include "remoting/protocol/codes.h"
+
 namespace orbitmq::net {
+
+Status CheckUserName(std::string_view name) {
+  const auto invalid = [](std::string_view text) {
+    return Status(StatusCode::kInvalidArgument, text).WithWireCode(proto::ResponseCode::kInvalidParameter);
+  };
+  if (IsBlank(name)) return invalid("The username is blank");
+  if (name.size() > limits::kUserNameBytesMax || Printable(name, limits::kUserNameBytesMax) != name) {
+    return invalid(StrCat("The username must have at most ", limits::kUserNameBytesMax,
+                          " bytes of UTF-8, without control characters"));
+  }
+  if (name == kServerAccessKey) return invalid("The username is reserved for servers");
+  return {};
+}
+
+Result<std::string> EncodeUser(const User& user) {
+  std::string json = proto::EncodeBody(ToStoredUser(user));
+  if (json.size() <= limits::kUserBytesMax) return json;
+  return Status(StatusCode::kResourceExhausted,
+                StrCat("the user and their ACL would take ", json.size(), " bytes, but the limit is ",
+                       limits::kUserBytesMax, "; replace entries with a prefix such as Topic:orders-*"));
+}
+
+std::string EncryptUsers(const ClusterKey& key, const proto::StoredUsers& table) {
+  proto::EncryptedUsers envelope{.encrypted = Base64(key.Encrypt(proto::EncodeBody(table)))};
+  envelope.crc32 = Crc32(envelope.encrypted);
+  return proto::EncodeBody(envelope);
+}
+
+Result<proto::StoredUsers> DecryptUsers(const ClusterKey& key, std::string_view snapshot) {
+  const auto envelope = proto::DecodeBody<proto::EncryptedUsers>(snapshot);
+  if (!envelope.ok()) return envelope.status();
+  if (envelope->format != proto::EncryptedUsers().format)
+    return Status(StatusCode::kNotSupported, "the users were written by a newer version of OrbitMQ");
+  const auto ciphertext = FromBase64(envelope->encrypted);
+  if (!ciphertext || Crc32(envelope->encrypted) != envelope->crc32)
+    return Status(StatusCode::kCorrupt, "checksum mismatch");
+  const auto json = key.Decrypt(*ciphertext);
+  if (!json.ok()) return json.status().Annotate("check clusterKeyFile");
+  return proto::DecodeBody<proto::StoredUsers>(*json);
+}
 
 proto::StoredUser ToStoredUser(const User& user) {
   return {user.acl.ToInfo(user.name), user.enabled,           user.name,      user.password,

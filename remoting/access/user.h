@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "remoting/access/acl.h"
 #include "remoting/access/authenticator.h"
+#include "remoting/access/cluster_key.h"
 #include "remoting/protocol/bodies/security/stored_users.h"
 
 namespace orbitmq::net {
@@ -22,6 +24,15 @@ struct User {
   Acl acl{};
 };
 using UserRef = std::shared_ptr<const User>;
+
+// kInvalidArgument, with the response code that Apache's broker uses.
+Status CheckUserName(std::string_view name);
+// Returns the user as JSON, or kResourceExhausted if that exceeds limits::kUserBytesMax.
+Result<std::string> EncodeUser(const User& user);
+// The user table as brokers store and exchange it.
+std::string EncryptUsers(const ClusterKey& key, const proto::StoredUsers& table);
+// Errors: kPermissionDenied for another key, kNotSupported for a newer format, and kCorrupt.
+Result<proto::StoredUsers> DecryptUsers(const ClusterKey& key, std::string_view snapshot);
 
 proto::StoredUser ToStoredUser(const User& user);
 // kCorrupt: the ACL is invalid.

@@ -90,6 +90,10 @@ orbitmq_script_test(NAME mqadmin_drain LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_drain_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_migration LABEL e2e OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_migration_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker mqstore)
 orbitmq_test_program(NAME scale_out_clients SRCS scale_out_clients.cc LIBS OrbitMQ::client)
 orbitmq_script_test(NAME mqadmin_extend LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_extend_test.py"

@@ -18,52 +18,6 @@
 namespace orbitmq::tools {
 namespace {
 
-struct MasterTables {
-  Endpoint address;
-  proto::TopicConfigAndMappingSerializeWrapper topics;
-  net::GroupSettingsTable groups;
-};
-using TablesByBroker = std::map<std::string, MasterTables>;
-
-Result<TablesByBroker> ReadMasterTables(Cluster& cluster, const ExtensionRequest& request) {
-  const auto view = cluster.View();
-  if (!view.ok()) return view.status();
-  if (view->lost_broker_table) {
-    for (const auto& [name, broker] : *view->lost_broker_table) {
-      if (broker.cluster != request.cluster_name) continue;
-      return Status(
-          StatusCode::kUnavailable,
-          StrCat("replica group ", Printable(name),
-                 " is down; start it, or restart the NameServers one at a time if it is gone for good"));
-    }
-  }
-  // The NameServers forget a group that was stopped cleanly, and the controllers do not report its cluster.
-  for (const auto& [name, group] : ControlledGroups(cluster, {.cluster_name = request.cluster_name})) {
-    if (!view->broker_addr_table.contains(name))
-      cluster.observer().ReportIncomplete(
-          StrCat("replica group ", Printable(name),
-                 " is stopped; if it belongs to this cluster, repeat the command once it runs"));
-  }
-  TablesByBroker tables;
-  for (const auto& [name, broker] : view->broker_addr_table) {
-    if (broker.cluster != request.cluster_name) continue;
-    const auto master = MasterAddress(broker);
-    if (!master) {
-      return Status(StatusCode::kUnavailable, StrCat("replica group ", Printable(name),
-                                                     " has no registered master; try again once it has one"));
-    }
-    auto topics = cluster.admin().Call(&net::AdminStub::GetAllTopics, *master);
-    if (!topics.ok()) return topics.status();
-    auto groups = cluster.admin().Call(&net::ScaleOutStub::GetGroupSettings, *master);
-    if (!groups.ok()) return groups.status();
-    tables.emplace(name, MasterTables{*master, *std::move(topics), *std::move(groups)});
-  }
-  if (tables.contains(request.broker_name)) return tables;
-  return Status(StatusCode::kNotFound,
-                StrCat("cluster ", Printable(request.cluster_name), " has no replica group ",
-                       Printable(request.broker_name), "; see mqadmin clusterList"));
-}
-
 class ExtensionPlanner final {
  public:
   ExtensionPlanner(Cluster& cluster, const ExtensionRequest& request, const TablesByBroker& tables)
@@ -90,10 +44,7 @@ class ExtensionPlanner final {
 
  private:
   bool IsInternal(const std::string& topic) const {
-    // Apache's brokers have more system topics than IsSystemTopic knows.
-    return IsSystemTopic(topic) || topic.starts_with("RMQ_SYS_") || IsRetryTopic(topic) ||
-           IsDlqTopic(topic) || tables_.contains(topic) || topic == request_.cluster_name ||
-           topic == ReplyTopic(request_.cluster_name);
+    return IsCreatedByBrokers(topic, request_.cluster_name, tables_);
   }
 
   std::set<std::string> ApplicationTopics(const MasterTables& master) const {
@@ -299,9 +250,57 @@ Status AwaitExtendedRoute(Cluster& cluster, const ExtensionPlan& plan, const std
 
 }  // namespace
 
+Result<TablesByBroker> ReadMasterTables(Cluster& cluster, const std::string& cluster_name) {
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  if (view->lost_broker_table) {
+    for (const auto& [name, broker] : *view->lost_broker_table) {
+      if (broker.cluster != cluster_name) continue;
+      return Status(
+          StatusCode::kUnavailable,
+          StrCat("replica group ", Printable(name),
+                 " is down; start it, or restart the NameServers one at a time if it is gone for good"));
+    }
+  }
+  // The NameServers forget a group that was stopped cleanly, and the controllers do not report its cluster.
+  for (const auto& [name, group] : ControlledGroups(cluster, {.cluster_name = cluster_name})) {
+    if (!view->broker_addr_table.contains(name))
+      cluster.observer().ReportIncomplete(
+          StrCat("replica group ", Printable(name),
+                 " is stopped; if it belongs to this cluster, repeat the command once it runs"));
+  }
+  TablesByBroker tables;
+  for (const auto& [name, broker] : view->broker_addr_table) {
+    if (broker.cluster != cluster_name) continue;
+    const auto master = MasterAddress(broker);
+    if (!master) {
+      return Status(StatusCode::kUnavailable, StrCat("replica group ", Printable(name),
+                                                     " has no registered master; try again once it has one"));
+    }
+    auto topics = cluster.admin().Call(&net::AdminStub::GetAllTopics, *master);
+    if (!topics.ok()) return topics.status();
+    auto groups = cluster.admin().Call(&net::ScaleOutStub::GetGroupSettings, *master);
+    if (!groups.ok()) return groups.status();
+    tables.emplace(name, MasterTables{*master, *std::move(topics), *std::move(groups)});
+  }
+  return tables;
+}
+
+bool IsCreatedByBrokers(const std::string& topic, const std::string& cluster_name,
+                        const TablesByBroker& tables) {
+  // Apache's brokers have more system topics than IsSystemTopic knows.
+  return IsSystemTopic(topic) || topic.starts_with("RMQ_SYS_") || IsRetryTopic(topic) || IsDlqTopic(topic) ||
+         tables.contains(topic) || topic == cluster_name || topic == ReplyTopic(cluster_name);
+}
+
 Result<ExtensionPlan> PlanExtension(Cluster& cluster, const ExtensionRequest& request) {
-  const auto tables = ReadMasterTables(cluster, request);
+  const auto tables = ReadMasterTables(cluster, request.cluster_name);
   if (!tables.ok()) return tables.status();
+  if (!tables->contains(request.broker_name)) {
+    return Status(StatusCode::kNotFound,
+                  StrCat("cluster ", Printable(request.cluster_name), " has no replica group ",
+                         Printable(request.broker_name), "; see mqadmin clusterList"));
+  }
   // Apache's broker would add the queues but ignore their groups.
   const auto limits =
       cluster.admin().Call(&net::AdminStub::GetLimits, tables->at(request.broker_name).address);

@@ -11,8 +11,23 @@
 #include "remoting/stubs/scale_out_stub.h"
 #include "tools/admin/client/cluster.h"
 
-// Extends topics to another replica group of their cluster, the target (decision 0161). Both functions block.
+// Extends topics to another replica group of their cluster, the target (decision 0161). The functions block.
 namespace orbitmq::tools {
+
+struct MasterTables {
+  Endpoint address;
+  proto::TopicConfigAndMappingSerializeWrapper topics;
+  net::GroupSettingsTable groups;
+};
+using TablesByBroker = std::map<std::string, MasterTables>;
+
+// Returns the tables of each replica group of the cluster; none for an unknown cluster. Errors: kUnavailable
+// if a group has no master; that of any request that fails.
+Result<TablesByBroker> ReadMasterTables(Cluster& cluster, const std::string& cluster_name);
+
+// Whether the brokers of this cluster create the topic by themselves.
+bool IsCreatedByBrokers(const std::string& topic, const std::string& cluster_name,
+                        const TablesByBroker& tables);
 
 struct ExtensionRequest {
   std::string cluster_name;

@@ -10,6 +10,7 @@
 #include "tools/admin/diagnose/cluster_findings.h"
 #include "tools/admin/diagnose/stop_check.h"
 #include "tools/admin/text/plural.h"
+#include "tools/mqadmin/cluster/migration_check.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -20,15 +21,38 @@ std::string_view LabelOf(Severity severity) {
   return severity == Severity::kError ? "ERROR    " : "WARNING  ";
 }
 
-void PrintFinding(Session& session, const Finding& finding) {
-  session.out().Line(StrCat(LabelOf(finding.severity), finding.where, ": ", finding.what));
-  session.out().Line(StrCat("         remedy: ", finding.remedy));
+// Prints the findings and a last line that begins with `checked`. Fails if there is an error among them.
+Status PrintFindings(Session& session, const std::vector<Finding>& findings, std::string_view checked) {
+  Output& out = session.out();
+  for (const Finding& finding : findings) {
+    out.Line(StrCat(LabelOf(finding.severity), finding.where, ": ", finding.what));
+    out.Line(StrCat("         remedy: ", finding.remedy));
+  }
+  out.JsonField("findings", Json::ArrayOf(findings));
+  const int64_t errors = std::ranges::count(findings, Severity::kError, &Finding::severity);
+  const int64_t warnings = std::ranges::count(findings, Severity::kWarning, &Finding::severity);
+  out.Line(StrCat(checked, ": ", Pluralize(errors, "error"), ", ", Pluralize(warnings, "warning")));
+  out.JsonField("errors", errors);
+  out.JsonField("warnings", warnings);
+  if (errors == 0) return {};
+  return {StatusCode::kFailedPrecondition,
+          StrCat(Pluralize(errors, "error"), errors == 1 ? " was found" : " were found")};
+}
+
+Status RunMigrationCheck(Session& session) {
+  const auto report = CheckMigration(session);
+  if (!report.ok()) return report.status();
+  const Status found = PrintFindings(session, report->findings, "checked for a migration to OrbitMQ");
+  session.out().Field(
+      "route", report->route.id,
+      StrCat("route: \"", report->route.heading, "\" in the migration guide: ", report->route.summary));
+  return found;
 }
 
 Status RunDoctor(Session& session) {
+  if (session.args().Has("broker-conf")) return RunMigrationCheck(session);
   const auto snapshot = CollectSnapshot(session.cluster());
   if (!snapshot.ok()) return snapshot.status();
-  int64_t errors = 0;
   std::vector<Finding> findings = ExamineCluster(*snapshot);
   const AdminConnection::Options& own = session.admin().options();
   for (const std::string& path : {own.credentials_path, own.tls.private_key_path}) {
@@ -38,24 +62,13 @@ Status RunDoctor(Session& session) {
         hints, {Severity::kWarning, "mqadmin", StrCat("every local user can access the secret in ", path),
                 StrCat("run chmod o-rwx ", ShellWord(path))});
   }
-  for (const Finding& finding : findings) {
-    errors += finding.severity == Severity::kError ? 1 : 0;
-    PrintFinding(session, finding);
-  }
-  session.out().JsonField("findings", Json::ArrayOf(findings));
-  const int64_t warnings = std::ranges::count(findings, Severity::kWarning, &Finding::severity);
   int64_t controllers = 0;
   for (const QuorumSnapshot& quorum : snapshot->quorums) controllers += std::ssize(quorum.controllers);
-  session.out().Line(StrCat("checked ", Pluralize(std::ssize(snapshot->name_servers), "NameServer"), ", ",
-                            controllers == 0 ? "" : StrCat(Pluralize(controllers, "controller"), ", "),
-                            Pluralize(std::ssize(snapshot->brokers), "broker"), " and ",
-                            Pluralize(std::ssize(snapshot->routes), "topic"), ": ",
-                            Pluralize(errors, "error"), ", ", Pluralize(warnings, "warning")));
-  session.out().JsonField("errors", errors);
-  session.out().JsonField("warnings", warnings);
-  if (errors == 0) return {};
-  return {StatusCode::kFailedPrecondition,
-          StrCat(Pluralize(errors, "error"), errors == 1 ? " was found" : " were found")};
+  return PrintFindings(session, findings,
+                       StrCat("checked ", Pluralize(std::ssize(snapshot->name_servers), "NameServer"), ", ",
+                              controllers == 0 ? "" : StrCat(Pluralize(controllers, "controller"), ", "),
+                              Pluralize(std::ssize(snapshot->brokers), "broker"), " and ",
+                              Pluralize(std::ssize(snapshot->routes), "topic")));
 }
 
 // Repeats the check until the answer is yes or `wait` has passed, and returns the last result. Errors are
@@ -98,19 +111,18 @@ Status RunCanStop(Session& session) {
   return {};
 }
 
+constexpr CliOption kDoctor[] = {
+    {"", "broker-conf", ValueKind::kPath, Need::kOptional,
+     "instead, check the running Apache cluster of this broker.conf: list what would not carry over to "
+     "OrbitMQ, and name the migration route"}};
 constexpr CliOption kCanStop[] = {
     {"b", "server", ValueKind::kAddress, Need::kRequired, "address of a broker, NameServer or controller"},
     {"", "wait", ValueKind::kInt, Need::kOptional,
      "keep checking for up to this many seconds until it can stop"}};
 
 constexpr CommandSpec kDoctorCommands[] = {
-    {"doctor",
-     "Clusters",
-     "Check every server for problems and suggest remedies",
-     {},
-     "mqadmin doctor",
-     ServerRequirement::kNameServer,
-     RunDoctor},
+    {"doctor", "Clusters", "Check every server for problems and suggest remedies", kDoctor, "mqadmin doctor",
+     ServerRequirement::kNameServer, RunDoctor},
     {"canStop", "Clusters", "Check whether the cluster keeps working if a server stops now", kCanStop,
      "mqadmin canStop -b 127.0.0.1:10911", ServerRequirement::kNameServer, RunCanStop},
 };

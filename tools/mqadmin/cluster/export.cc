@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// Commands that export broker configuration and metadata to files.
+// Commands that export broker configuration and metadata to files, and import the metadata.
+#include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
+#include "tools/admin/actions/import_metadata.h"
 #include "tools/admin/query/cluster/properties_view.h"
+#include "tools/admin/text/plural.h"
+#include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/session/export_file.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -95,6 +99,66 @@ Status RunExportMetadata(Session& session) {
                      content);
 }
 
+// Returns the number of topics to create.
+int64_t PrintMetadataImport(Session& session, const MetadataImport& plan) {
+  constexpr TableFormat kTable{"topics", "%-48s %-8s %-8s %s%n", "%-48s %-8s %-8s %s%n",
+                               "#Topic|#Queues|#Action|#Queues Per Master"};
+  Output& out = session.out();
+  out.TableHeader(kTable);
+  int64_t new_topics = 0;
+  for (const ImportedTopic& topic : plan.topics) {
+    std::vector<std::string> shares;
+    for (const auto& [master, share] : topic.shares)
+      shares.push_back(StrCat(master.ToString(), "=", share.write_queue_nums));
+    new_topics += shares.empty() ? 0 : 1;
+    out.Row(kTable,
+            {topic.name, topic.exported_queues, shares.empty() ? "keep" : "create", ListCell(shares)});
+  }
+  for (const proto::SubscriptionGroupConfig& group : plan.groups) {
+    out.Line(StrCat("consumer group ", Printable(group.group_name), ": create"));
+    out.Append("groupsToCreate", group.group_name);
+  }
+  for (const std::string& group : plan.existing_groups) {
+    out.Line(StrCat("consumer group ", Printable(group), ": keep"));
+    out.Append("groupsToKeep", group);
+  }
+  out.Line("Existing topics and groups are not changed. Messages, offsets and users do not move.");
+  return new_topics;
+}
+
+Status RunImportMetadata(Session& session) {
+  const std::string cluster = session.args().Text("clusterName");
+  const auto text =
+      ReadWholeFile(session.env().files(), session.args().Text("file"), limits::kTableFileBytesMax);
+  if (!text.ok()) return {StatusCode::kFailedPrecondition, text.status().text()};
+  const auto plan = PlanMetadataImport(session.cluster(), cluster, *text);
+  if (!plan.ok()) return plan.status().Annotate("nothing was changed");
+  const int64_t topics = PrintMetadataImport(session, *plan);
+  const std::string what = StrCat(Pluralize(topics, "topic"), " and ",
+                                  Pluralize(std::ssize(plan->groups), "consumer group"), " in ", cluster);
+  if (session.dry_run()) {
+    session.out().Message(StrCat("would create ", what));
+    return {};
+  }
+  if (topics > 0 || !plan->groups.empty()) {
+    if (Status confirmed = session.Confirm(StrCat("create ", what)); !confirmed.ok()) return confirmed;
+  }
+  const Result<int64_t> rejected = ApplyMetadataImport(session.cluster(), *plan);
+  session.ClearProgress();
+  if (!rejected.ok()) return rejected.status();
+  if (*rejected > 0) {
+    return {StatusCode::kFailedPrecondition,
+            StrCat(Pluralize(*rejected, "item"), " cannot be carried over; the rest has been imported")};
+  }
+  session.ReportSuccess(StrCat("created ", what));
+  return {};
+}
+
+constexpr CliOption kImportMetadata[] = {
+    {"c", "clusterName", ValueKind::kCluster, Need::kRequired,
+     "cluster whose replica groups share each topic's queues"},
+    {"f", "file", ValueKind::kPath, Need::kRequired,
+     "the metadata.json, topic.json or subscriptionGroup.json that exportMetadata wrote"}};
 constexpr CliOption kExportConfigs[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kRequired, "cluster name"}, kExportDirectory};
 constexpr CliOption kExportMetadata[] = {
@@ -111,6 +175,9 @@ constexpr CommandSpec kExportCommands[] = {
     {"exportMetadata", "Export", "Export topic and consumer group configurations to a file", kExportMetadata,
      "mqadmin exportMetadata -c DefaultCluster -f ./export", ServerRequirement::kNameServerOptional,
      RunExportMetadata},
+    {"importMetadata", "Export", "Create the topics and consumer groups that exportMetadata wrote",
+     kImportMetadata, "mqadmin importMetadata -c DefaultCluster -f export/metadata.json --dry-run",
+     ServerRequirement::kNameServer, RunImportMetadata},
 };
 
 }  // namespace

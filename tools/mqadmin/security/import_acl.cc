@@ -6,12 +6,12 @@
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/plain_acl.h"
+#include "tools/mqadmin/security/security_directory.h"
+#include "tools/mqadmin/security/user_file.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
-
-constexpr uint64_t kPlainAclBytesMax = uint64_t{16} << 20;
 
 Status ExistingUser(std::string_view difference) {
   return {StatusCode::kAlreadyExists, StrCat("it already exists with ", difference,
@@ -55,6 +55,12 @@ Status ImportAccount(Session& session, const Endpoint& broker, const PlainAccoun
 Result<int64_t> ImportAt(Session& session, const Endpoint& broker,
                          const std::vector<PlainAccount>& accounts) {
   const auto existing = FetchAccessTable(session.admin(), broker);
+  if (existing.status().code() == StatusCode::kNotSupported) {
+    return Status(StatusCode::kNotSupported,
+                  StrCat(broker.ToString(),
+                         " has no user table. Choose an OrbitMQ broker with clusterKeyFile with -b, or "
+                         "prepare a broker that has not started yet with --broker-conf"));
+  }
   if (!existing.ok()) return existing.status();
   int64_t failures = 0;
   for (const PlainAccount& account : accounts) {
@@ -68,22 +74,61 @@ Result<int64_t> ImportAt(Session& session, const Endpoint& broker,
   return failures;
 }
 
-Status RunImportAcl(Session& session) {
-  const std::string path = session.args().Text("file");
-  const auto text = ReadWholeFile(session.env().files(), path, kPlainAclBytesMax);
-  if (!text.ok()) return {StatusCode::kFailedPrecondition, text.status().text()};
-  const auto file = ParsePlainAcl(*text);
-  if (!file.ok()) return file.status().Annotate(path);
-  for (const std::string& problem : file->problems) session.ReportIncomplete(StrCat(path, " ", problem));
+Result<int64_t> ImportAtBrokers(Session& session, const std::vector<PlainAccount>& accounts) {
   const auto targets = AccessTargets(session);
   if (!targets.ok()) return targets.status();
-  int64_t problems = std::ssize(file->problems);
+  int64_t total = 0;
   const Status applied = session.ApplyToEach(*targets, [&](const Endpoint& broker) {
-    const auto failures = ImportAt(session, broker, file->accounts);
-    if (failures.ok()) problems += *failures;
+    const auto failures = ImportAt(session, broker, accounts);
+    if (failures.ok()) total += *failures;
     return failures.status();
   });
-  if (!applied.ok() || problems == 0) return applied;
+  if (!applied.ok()) return applied;
+  return total;
+}
+
+Result<int64_t> ImportIntoDataDirectory(Session& session, const std::vector<PlainAccount>& accounts) {
+  auto config = session.ReadConfigFile("broker-conf");
+  if (!config.ok()) return config.status();
+  const UserFile::Location location{.root = (*config)["storePathRootDir"],
+                                    .key_file = (*config)["clusterKeyFile"]};
+  auto file = UserFile::Open(session.env().files(), location);
+  if (!file.ok()) return AsLocalFailure(file.status().Annotate(session.args().Text("broker-conf")));
+  int64_t failures = 0;
+  std::vector<std::string> reports;
+  for (const PlainAccount& account : accounts) {
+    const UserAccess access = AccessOf(account.user, account.acl);
+    const std::string user =
+        StrCat(access.super_user ? "super " : "", "user ", Printable(account.user.username));
+    const Result<bool> added = file->Add(account);
+    if (!added.ok()) {
+      session.ReportIncomplete(StrCat(user, " is not imported: ", added.status().text()));
+      ++failures;
+    } else if (*added && session.dry_run()) {
+      const std::vector<std::string> entries(access.entries.begin(), access.entries.end());
+      session.out().Message(StrCat("would create ", user, entries.empty() ? "" : ": ", Join(entries, "; ")));
+    } else {
+      reports.push_back(StrCat(file->path(), ": ", user, *added ? " imported" : " is up to date"));
+    }
+  }
+  if (Status saved = session.dry_run() ? Status() : file->Save(); !saved.ok()) return AsLocalFailure(saved);
+  for (const std::string& report : reports) session.ReportSuccess(report);
+  return failures;
+}
+
+Status RunImportAcl(Session& session) {
+  const bool offline = session.args().Has("broker-conf");
+  if (offline && (session.args().Has("brokerAddr") || session.args().Has("clusterName")))
+    return UsageError("--broker-conf cannot be combined with -b or -c");
+  const std::string path = session.args().Text("file");
+  const auto file = ReadPlainAcl(session.env().files(), path);
+  if (!file.ok()) return file.status();
+  for (const std::string& problem : file->problems) session.ReportIncomplete(StrCat(path, " ", problem));
+  const Result<int64_t> failures =
+      offline ? ImportIntoDataDirectory(session, file->accounts) : ImportAtBrokers(session, file->accounts);
+  if (!failures.ok()) return failures.status();
+  const int64_t problems = std::ssize(file->problems) + *failures;
+  if (problems == 0) return {};
   return {StatusCode::kFailedPrecondition,
           StrCat(Pluralize(problems, "item"), " cannot be carried over; the rest ",
                  session.dry_run() ? "would be" : "has been", " imported")};
@@ -93,7 +138,10 @@ constexpr CliOption kImportAcl[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "address of the target broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
      "target all masters and slaves of this cluster (default: the only cluster)"},
-    {"f", "file", ValueKind::kPath, Need::kRequired, "the plain_acl.yml of Apache's broker"}};
+    {"f", "file", ValueKind::kPath, Need::kRequired, "the plain_acl.yml of Apache's broker"},
+    {"", "broker-conf", ValueKind::kPath, Need::kOptional,
+     "instead of contacting a broker, write to the data directory of the OrbitMQ broker that will start with "
+     "this configuration file; Apache's broker may still be running there"}};
 
 constexpr CommandSpec kImportAclCommands[] = {
     {"importAcl", kAccessCategory, "Create users and ACLs from Apache's plain_acl.yml", kImportAcl,

@@ -23,18 +23,22 @@ constexpr size_t kPasswordBytes = 16;
 constexpr size_t kCommonNameBytesMax = 64;  // X.509's limit.
 constexpr char kRecoveryCredentials[] = "recovery.credentials";
 
+// Generates the password unless `user` has one.
 Result<ClientCredentials> AddCredentials(SecurityDirectory& directory, std::string file,
-                                         std::string_view user) {
-  const auto password = NewSecret(kPasswordBytes);
+                                         ClientCredentials user) {
+  const auto password = user.secret_key.empty() ? NewSecret(kPasswordBytes) : user.secret_key;
   if (!password.ok()) return password.status();
-  const Status added =
-      directory.Add(std::move(file), StrCat("access_key=", user, "\nsecret_key=", *password, "\n"));
+  user.secret_key = *password;
+  const Status added = directory.Add(std::move(file), PropertyLine("access_key", user.access_key) +
+                                                          PropertyLine("secret_key", user.secret_key));
   if (!added.ok()) return added;
-  return ClientCredentials{.access_key = std::string(user), .secret_key = *password};
+  return user;
 }
 
-Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& directory) {
-  const std::string name = session.args().Text("username", "admin");
+Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& directory,
+                                           ClientCredentials user) {
+  if (user.access_key.empty()) user.access_key = session.args().Text("username", "admin");
+  const std::string& name = user.access_key;
   if (directory.Exists("admin.credentials")) {
     auto existing = ReadCredentialsFile(session.env().files(), directory.PathOf("admin.credentials"));
     if (!existing.ok() || !session.args().Has("username") || existing->access_key == name) return existing;
@@ -45,7 +49,7 @@ Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& 
     return UsageError(StrCat("option -u/--username: use at most ", kCommonNameBytesMax,
                              " letters, digits, '-', '_' and '.', and no reserved name"));
   }
-  return AddCredentials(directory, "admin.credentials", name);
+  return AddCredentials(directory, "admin.credentials", user);
 }
 
 // Adds STEM.key and STEM.pem unless they exist. A certificate is renewed by deleting it, which keeps its key.
@@ -106,7 +110,7 @@ Status ProvideConfiguration(Session& session, SecurityDirectory& directory, cons
       directory.Exists(kRecoveryCredentials)
           ? ReadCredentialsFile(session.env().files(), directory.PathOf(kRecoveryCredentials))
           : AddCredentials(directory, kRecoveryCredentials,
-                           admin.access_key == "recovery" ? "recovery2" : "recovery");
+                           {.access_key = admin.access_key == "recovery" ? "recovery2" : "recovery"});
   if (!recovery.ok()) return recovery.status();
   const std::string line = PropertyLine("recoveryUser", UserOption(*recovery));
   if (exists) return directory.Add("recovery.conf", StrCat("\n", line));
@@ -130,6 +134,7 @@ struct NewContext {
   std::string name;
   std::string name_servers;
   Contexts contexts;  // Those that exist.
+  TlsSettings tls{};
 };
 
 Result<NewContext> ContextOfOptions(Session& session, const SecurityDirectory& directory,
@@ -154,9 +159,7 @@ Status SaveContext(Session& session, const SecurityDirectory& directory, NewCont
   Contexts& contexts = context.contexts;
   if (!contexts.name_servers.emplace(context.name, context.name_servers).second) return {};
   contexts.credentials[context.name] = directory.PathOf("admin.credentials");
-  contexts.tls[context.name] = {{"tls-ca", directory.PathOf("ca.pem")},
-                                {"tls-cert", directory.PathOf("admin.pem")},
-                                {"tls-key", directory.PathOf("admin.key")}};
+  contexts.tls[context.name] = context.tls;
   if (!session.dry_run()) {
     const Status saved = contexts.Save(session.env().files(), session.process().contexts_path);
     if (!saved.ok()) return saved;
@@ -168,7 +171,8 @@ Status SaveContext(Session& session, const SecurityDirectory& directory, NewCont
 
 }  // namespace
 
-Status ProvideSharedSecrets(Session& session, SecurityDirectory& directory) {
+Status ProvideSharedSecrets(Session& session, SecurityDirectory& directory,
+                            const ClientCredentials& existing_admin) {
   // The CA's key is not listed, because it may be kept elsewhere until a certificate is due for renewal.
   constexpr std::pair<std::string_view, std::string_view> kDependents[] = {
       {"server.conf", "deploy.sh"},
@@ -179,7 +183,7 @@ Status ProvideSharedSecrets(Session& session, SecurityDirectory& directory) {
   for (const auto& [name, dependent] : kDependents) {
     if (Status present = directory.CheckNotLost(name, dependent); !present.ok()) return present;
   }
-  const auto user = ProvideSuperUser(session, directory);
+  const auto user = ProvideSuperUser(session, directory, existing_admin);
   if (!user.ok()) return user.status();
   const int64_t now_ms = session.env().clock().WallMillis();
   Status status = ProvideCertificate(
@@ -217,15 +221,20 @@ Status ProvideServerCertificate(Session& session, SecurityDirectory& directory, 
 }
 
 Result<std::string> SaveWithContext(Session& session, const SecurityDirectory& directory,
-                                    const std::string& name_servers) {
+                                    const std::string& name_servers, ContextTransport transport) {
+  const bool tls = transport == ContextTransport::kTls;
   if (session.args().Has("no-context")) {
     if (Status saved = directory.Save(session); !saved.ok()) return saved;
     return StrCat("-n ", ShellWord(session.args().Text("namesrvAddr", name_servers)), " --credentials ",
-                  ShellWord(directory.PathOf("admin.credentials")), " --tls-ca ",
-                  ShellWord(directory.PathOf("ca.pem")));
+                  ShellWord(directory.PathOf("admin.credentials")),
+                  tls ? StrCat(" --tls-ca ", ShellWord(directory.PathOf("ca.pem"))) : " --allow-plaintext");
   }
-  const auto context = ContextOfOptions(session, directory, name_servers);
+  auto context = ContextOfOptions(session, directory, name_servers);
   if (!context.ok()) return context.status();
+  context->tls = tls ? TlsSettings{{"tls-ca", directory.PathOf("ca.pem")},
+                                   {"tls-cert", directory.PathOf("admin.pem")},
+                                   {"tls-key", directory.PathOf("admin.key")}}
+                     : TlsSettings{{"allow-plaintext", "true"}};
   if (Status saved = directory.Save(session); !saved.ok()) return saved;
   if (Status saved = SaveContext(session, directory, *context); !saved.ok()) return saved;
   return StrCat("--context ", ShellWord(context->name));

@@ -221,4 +221,13 @@ Result<PlainAcl> ParsePlainAcl(const std::string& text) {
   }
 }
 
+Result<PlainAcl> ReadPlainAcl(FileSystem& files, const std::string& path) {
+  constexpr uint64_t kPlainAclBytesMax = uint64_t{16} << 20;
+  const auto text = ReadWholeFile(files, path, kPlainAclBytesMax);
+  if (!text.ok()) return Status(StatusCode::kFailedPrecondition, text.status().text());
+  auto file = ParsePlainAcl(*text);
+  if (!file.ok()) return file.status().Annotate(path);
+  return file;
+}
+
 }  // namespace orbitmq::tools

@@ -4,10 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "common/env/file_system.h"
 #include "orbitmq/result.h"
 #include "remoting/protocol/bodies/security/auth_bodies.h"
 
-// Converts Apache's ACL 1.0 file, plain_acl.yml, to users and ACLs. This file does no I/O.
+// Converts Apache's ACL 1.0 file, plain_acl.yml, to users and ACLs.
 namespace orbitmq::tools {
 
 struct PlainAccount {
@@ -26,5 +27,7 @@ struct PlainAcl {
 // YAML or has the wrong structure. Errors and problems quote only the names of accounts, topics and groups,
 // because a typo can move a secret anywhere else.
 Result<PlainAcl> ParsePlainAcl(const std::string& text);
+// The same for a file, which the errors name. Blocks.
+Result<PlainAcl> ReadPlainAcl(FileSystem& files, const std::string& path);
 
 }  // namespace orbitmq::tools

@@ -6,8 +6,10 @@
 #include <ostream>
 #include <utility>
 
+#include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
+#include "common/config/config.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/text/plural.h"
 
@@ -154,6 +156,16 @@ Status Session::Confirm(std::string_view what) {
   std::getline(deps_.input, answer);
   if (answer == "y" || answer == "Y" || answer == "yes") return {};
   return {StatusCode::kCancelled, "cancelled, nothing was changed; use --yes to skip the prompt"};
+}
+
+Result<std::map<std::string, std::string>> Session::ReadConfigFile(std::string_view option) {
+  const std::string path = args().Text(option);
+  const auto text = ReadWholeFile(env().files(), path, limits::kConfigFileBytesMax);
+  const auto entries = text.ok() ? orbitmq::ParseProperties(*text, path) : text.status();
+  if (!entries.ok()) return Status(StatusCode::kFailedPrecondition, entries.status().text());
+  std::map<std::string, std::string> config;
+  for (const ConfigEntry& entry : *entries) config[entry.key] = entry.value;
+  return config;
 }
 
 Status Session::Repeat(Status (*once)(Session& session)) {

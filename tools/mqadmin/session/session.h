@@ -140,6 +140,9 @@ class Session final : public AdminObserver {
   // Runs `once`. With --interval (in seconds), repeats it until it fails.
   Status Repeat(Status (*once)(Session& session));
 
+  // Reads the configuration file that `option` names. Of repeated keys, the last one counts.
+  Result<std::map<std::string, std::string>> ReadConfigFile(std::string_view option);
+
   // ---- Server lookup
   // Options for SDK clients that use the same servers.
   ClientOptions SdkOptions() const { return cluster_.SdkOptions(); }

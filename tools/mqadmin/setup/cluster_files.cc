@@ -18,13 +18,10 @@ namespace {
 constexpr int kNameServerPort = 9876;
 constexpr int kControllerPort = 9878;
 constexpr int kNameServerMetricsPort = 5558;
-// Those of broker-a. A group has the same ports on every host, so that any groups can share a host.
-constexpr int kBrokerPort = 10911;
+// Those of the first group.
 constexpr int kGrpcPort = 8081;
 constexpr int kBrokerMetricsPort = 5557;
-constexpr int kPortsPerGroup = 10;
 
-constexpr char kBrokerOptionsFile[] = "all-brokers.conf";
 constexpr char kNameServerOptionsFile[] = "all-namesrvs.conf";
 constexpr std::string_view kInstalledSecrets[] = {"ca.pem", "cluster.key", "server.key", "server.pem"};
 constexpr char kBackupSettingsFile[] = "backup.env";
@@ -38,18 +35,8 @@ std::string AssetText(std::string_view name) {
   return std::string(asset->content);
 }
 
-// The number of brokers is written only once, so that adding a group changes no NameServer's file.
-std::string DefaultOptions(std::string_view file, const ClusterLayout& layout) {
-  if (file != kNameServerOptionsFile) return AssetText(file);
-  size_t brokers = 0;
-  for (const auto& [group, hosts] : layout.groups) brokers += hosts.size();
-  return AssetText(file) + RenderSetting("newClusterBrokers", StrCat(brokers));
-}
-
-int PortOffset(const std::string& group) { return (group.back() - 'a') * kPortsPerGroup; }
-
-int MetricsPort(const std::string& server) {
-  return server == "namesrv" ? kNameServerMetricsPort : kBrokerMetricsPort + PortOffset(server);
+int MetricsPort(const ClusterLayout& layout, const std::string& server) {
+  return server == "namesrv" ? kNameServerMetricsPort : kBrokerMetricsPort + layout.port_offsets.at(server);
 }
 
 std::string AddressOf(const std::string& host, int port) {
@@ -82,12 +69,14 @@ struct PlacedServer {
 };
 
 Settings BrokerSettings(const ClusterLayout& layout, const PlacedServer& broker) {
+  const int offset = layout.port_offsets.at(broker.name);
+  const std::string& joined = layout.joined_name_servers;
   return {{"brokerName", broker.name},
           {"brokerIP1", broker.host},
-          {"listenPort", StrCat(kBrokerPort + PortOffset(broker.name))},
-          {"grpcServerPort", StrCat(kGrpcPort + PortOffset(broker.name))},
+          {"listenPort", StrCat(kFirstBrokerPort + offset)},
+          {"grpcServerPort", StrCat(kGrpcPort + offset)},
           {"storePathRootDir", StrCat("/var/lib/orbitmq/", broker.name)},
-          {"namesrvAddr", NameServerList(layout)},
+          {"namesrvAddr", StrCat(NameServerList(layout), joined.empty() ? "" : ";", joined)},
           {"enableControllerMode", "true"},
           {"controllerAddr", JoinAddresses(layout.controllers, kControllerPort)}};
 }
@@ -98,7 +87,7 @@ Result<std::string> ConfigurationOf(const SecurityDirectory& directory, const Cl
   const bool is_namesrv = server.name == "namesrv";
   const char* const options_file = is_namesrv ? kNameServerOptionsFile : kBrokerOptionsFile;
   Settings placed = is_namesrv ? NameServerSettings(layout, server.host) : BrokerSettings(layout, server);
-  placed["metricsPromExporterPort"] = StrCat(MetricsPort(server.name));
+  placed["metricsPromExporterPort"] = StrCat(MetricsPort(layout, server.name));
   if (server.bucket && !is_namesrv)
     placed["tieredStoreUrl"] = StrCat(server.bucket->location, "/archive", server.bucket->query);
   Settings settings = placed;
@@ -242,7 +231,7 @@ std::string PrometheusConfiguration(const ClusterLayout& layout) {
       "      - targets:\n";
   for (const std::string& host : layout.hosts) {
     for (const std::string& server : layout.ServersOf(host))
-      StrAppend(text, "          - \"", AddressOf(host, MetricsPort(server)), "\"  # ", server, "\n");
+      StrAppend(text, "          - \"", AddressOf(host, MetricsPort(layout, server)), "\"  # ", server, "\n");
   }
   return text;
 }
@@ -253,6 +242,18 @@ std::string NameServerList(const ClusterLayout& layout) {
   return JoinAddresses(layout.controllers, kNameServerPort);
 }
 
+// The number of brokers is written only once, so that adding a group changes no NameServer's file.
+std::string DefaultOptions(std::string_view file, const ClusterLayout& layout) {
+  // Groups that join Apache's are no new cluster, and must stay at the level that Apache's brokers can read.
+  if (file != kNameServerOptionsFile || !layout.joined_name_servers.empty()) return AssetText(file);
+  size_t brokers = 0;
+  for (const auto& [group, hosts] : layout.groups) brokers += hosts.size();
+  return StrCat(
+      AssetText(file),
+      "# At the first installation, the format level is raised once this many new brokers have started.\n",
+      RenderSetting("newClusterBrokers", StrCat(brokers)));
+}
+
 Status ProvideClusterFiles(Session& session, SecurityDirectory& directory, const ClusterLayout& layout,
                            const std::optional<ClusterBucket>& bucket) {
   Status status = CheckNothingIsObsolete(directory, layout);
@@ -261,7 +262,7 @@ Status ProvideClusterFiles(Session& session, SecurityDirectory& directory, const
   for (const char* name : {kBrokerOptionsFile, kNameServerOptionsFile}) {
     // The defaults could shorten the retention time.
     if (status.ok()) status = directory.CheckNotLost(name, "deploy.sh");
-    if (status.ok() && !directory.Exists(name)) status = directory.Add(name, DefaultOptions(name, layout));
+    if (status.ok() && !directory.Has(name)) status = directory.Add(name, DefaultOptions(name, layout));
   }
   if (status.ok() && bucket && !directory.Exists("restore.sh")) status = AddArchiveDefaults(directory);
   for (const std::string& host : layout.hosts) {

@@ -10,8 +10,13 @@
 
 namespace orbitmq::tools::setup {
 
-// The value of namesrvAddr.
+inline constexpr char kBrokerOptionsFile[] = "all-brokers.conf";
+
+// The cluster's own NameServers, as in namesrvAddr.
 std::string NameServerList(const ClusterLayout& layout);
+
+// The text with which all-brokers.conf or all-namesrvs.conf starts.
+std::string DefaultOptions(std::string_view file, const ClusterLayout& layout);
 
 // Adds the layout, the hosts' directories, the scripts and Prometheus's files, as far as they have changed.
 // Call ProvideSharedSecrets first. Errors name the file.

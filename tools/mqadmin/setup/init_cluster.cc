@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The initCluster command (an OrbitMQ extension): generates the files of every host of a secured cluster.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "tools/mqadmin/print/access_tables.h"
 #include "tools/mqadmin/security/initial_secrets.h"
 #include "tools/mqadmin/setup/cluster_files.h"
+#include "tools/mqadmin/setup/cluster_join.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -48,6 +50,30 @@ std::vector<std::string> PrintClusterHosts(Session& session, const SecurityDirec
   return changed;
 }
 
+// Extends the layout, and adds the files that do not depend on it.
+Status ProvideLayoutAndSecrets(Session& session, SecurityDirectory& directory, setup::ClusterLayout& layout) {
+  const setup::ClusterLayout previous = layout;
+  std::optional<setup::JoinedCluster> joined;
+  // With the options of a first run, a later one changes nothing.
+  if (session.args().Has("join") && previous.joined_name_servers.empty()) {
+    if (!previous.groups.empty() || directory.Exists(setup::kBrokerOptionsFile))
+      return UsageError(
+          "option --join: this directory belongs to a cluster of its own; choose another --dir");
+    auto read = setup::ReadJoinedCluster(session);
+    if (!read.ok()) return read.status();
+    joined = *std::move(read);
+    layout.joined_name_servers = joined->name_servers;
+  }
+  const std::vector<std::string> groups = ListOption(session.args(), "groups");
+  if (session.args().Has("groups") && groups.empty())
+    return UsageError("option --groups needs a number or names");
+  Status status = layout.Extend(ListOption(session.args(), "host"), groups);
+  if (status.ok())
+    status = ProvideSharedSecrets(session, directory, joined ? joined->admin : ClientCredentials());
+  if (status.ok() && joined) status = setup::AdoptJoinedOptions(directory, layout, *joined);
+  return status.ok() ? setup::CheckAgainstJoinedCluster(session, directory, previous, layout) : status;
+}
+
 Status InitCluster(Session& session) {
   const auto path = AbsoluteDirectory(session);
   if (!path.ok()) return path.status();
@@ -55,15 +81,16 @@ Status InitCluster(Session& session) {
   auto layout = LoadClusterLayout(directory);
   if (!layout.ok()) return layout.status();
   const int64_t previous_count = std::ssize(layout->groups);
-  const int64_t group_count = session.args().Number("groups", std::max<int64_t>(previous_count, 1));
-  Status status = layout->Extend(ListOption(session.args(), "host"), group_count);
-  if (status.ok()) status = ProvideSharedSecrets(session, directory);
-  if (!status.ok()) return status;
+  if (Status s = ProvideLayoutAndSecrets(session, directory, *layout); !s.ok()) return s;
+  const std::string& joined = layout->joined_name_servers;
   const bool had_bucket = directory.Exists(setup::kBucketFile);
   const auto bucket = setup::ProvideBucket(session, directory);
   if (!bucket.ok()) return bucket.status();
   if (Status s = setup::ProvideClusterFiles(session, directory, *layout, *bucket); !s.ok()) return s;
-  const auto connection_options = SaveWithContext(session, directory, setup::NameServerList(*layout));
+  // Only the existing NameServers know all brokers, and Apache's servers have no certificate of this CA.
+  const auto connection_options =
+      joined.empty() ? SaveWithContext(session, directory, setup::NameServerList(*layout))
+                     : SaveWithContext(session, directory, joined, ContextTransport::kPlaintext);
   if (!connection_options.ok()) return connection_options.status();
   const std::vector<std::string> changed = PrintClusterHosts(session, directory, *layout);
   const auto shared = directory.Read("server.conf");
@@ -81,7 +108,10 @@ Status InitCluster(Session& session) {
   for (const std::string& host : changed) StrAppend(deploy, " ", ShellWord(host));
   out.Line(StrCat("\nNext:\n  ", deploy));
   out.Line(StrCat("  mqadmin doctor ", *connection_options));
-  if (previous_count > 0 && group_count > previous_count)
+  if (previous_count == 0 && !joined.empty())
+    out.Line(
+        "If the existing cluster has access control, copy its accounts with mqadmin importAcl -b BROKER.");
+  if ((previous_count > 0 || !joined.empty()) && std::ssize(layout->groups) > previous_count)
     out.Line("Then put topics on each new replica group with mqadmin extendTopics.");
   if (previous_count > 0 && *bucket && !had_bucket)
     out.Line("Then restart the brokers one at a time. Tiered storage needs level 2 in mqadmin formatLevel.");
@@ -98,8 +128,12 @@ constexpr CliOption kInitCluster[] = {
      "directory for the files; its secrets and the placement of its servers are kept"},
     {"", "host", ValueKind::kText, Need::kOptional,
      "comma-separated names or IP addresses of the hosts to add; a new cluster needs at least three"},
-    {"", "groups", ValueKind::kInt, Need::kOptional,
-     "total number of replica groups, of three replicas each (default: unchanged, or 1)"},
+    {"", "groups", ValueKind::kText, Need::kOptional,
+     "total number of replica groups, of three replicas each, or comma-separated names of groups to add "
+     "(default: unchanged, or 1)"},
+    {"", "join", ValueKind::kPath, Need::kOptional,
+     "broker.conf of a running Apache cluster whose NameServers and clients the new groups will serve; -n "
+     "overrides its namesrvAddr, and with access control --credentials names its administrator"},
     {"", "bucket", ValueKind::kText, Need::kOptional,
      "s3:// address for tiered storage and daily backups; the access key is taken from the AWS_* variables "
      "or the credentials file (default: unchanged, or none)"},
