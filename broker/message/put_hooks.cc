@@ -2,6 +2,7 @@
 #include "broker/message/put_hooks.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <string_view>
 
 #include "broker/config/limits.h"
@@ -31,7 +32,8 @@ bool IsRetry(const PutMessage& message) {
 }
 
 constexpr std::string_view kTimerProperties[] = {property::kTimerDelaySec, property::kTimerDelayMs,
-                                                 property::kTimerDeliverMs, property::kTimerDelUniqueKey};
+                                                 property::kTimerDeliverMs, property::kStartDeliverTime,
+                                                 property::kTimerDelUniqueKey};
 
 PutRejection IllegalTimer(std::string_view why) {
   return {proto::ResponseCode::kMessageIllegal, StrCat("timer message illegal, ", why)};
@@ -181,10 +183,14 @@ std::optional<PutRejection> RouteTimer(PutMessage& message, const PutContext& co
   return std::nullopt;
 }
 
-std::optional<PutRejection> RejectTimer(PutMessage& message, const PutContext&) {
+std::optional<PutRejection> RejectTimer(PutMessage& message, const PutContext& context) {
   if (!message.system.timer) return std::nullopt;
   for (const std::string_view name : kTimerProperties) {
     if (!FindProperty(message.properties, name)) continue;
+    // Apache's clients treat this as a user property, so a batch of forwarded messages may still have it.
+    if (name == property::kStartDeliverTime &&
+        TimeProperty(message.properties, name).value_or(INT64_MAX) <= context.clock.WallMillis())
+      continue;
     return IllegalTimer(
         StrCat("a batch cannot have the property ", name, ": send such messages individually"));
   }

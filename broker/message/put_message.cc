@@ -55,7 +55,9 @@ SystemProperties ReadSystemProperties(std::string_view properties) {
         found.lite_topic |= name == kLiteTopicProperty;
         if (name == kPriorityProperty) found.priority = ParsePriority(entry->value);
         if (name == property::kShardingKey) raise_type(MessageType::kFifo);
-        if (name == property::kStartDeliverTime) raise_type(MessageType::kDelay);
+        if (name != property::kStartDeliverTime) break;
+        found.timer = true;
+        raise_type(MessageType::kDelay);
         break;
       case 'C':
       case 'M':

@@ -27,7 +27,7 @@ struct SystemProperties {
   std::optional<int32_t> delay_level = 0;   // DELAY; 0 if absent, nullopt if not a number.
   std::optional<int32_t> priority;          // _SYS_MSG_PRIORITY_; nullopt if absent or invalid.
   MessageType type = MessageType::kNormal;  // For statistics. Only kNormal messages keep their priority.
-  bool timer = false;                       // TIMER_...: has a delivery time, or is a recall.
+  bool timer = false;                       // TIMER_... or __STARTDELIVERTIME: a timer message or a recall.
   bool prepared = false;                    // TRAN_MSG=true: a half message.
   bool inner_batch = false;                 // INNER_NUM: many messages in one record.
   bool light_queues = false;                // INNER_MULTI_...: lists light message queues or their offsets.

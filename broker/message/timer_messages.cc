@@ -67,9 +67,11 @@ Result<std::optional<int64_t>> DeliveryTimeOf(std::string_view properties, int64
     std::string_view name;
     int64_t unit_ms;  // 0 for an absolute time.
   };
-  // The first property that is present wins, as in Apache.
-  constexpr Form kForms[] = {
-      {property::kTimerDelaySec, 1000}, {property::kTimerDelayMs, 1}, {property::kTimerDeliverMs, 0}};
+  // The first property that is present wins, as in Apache. The last is ons-client's, which Apache ignores.
+  constexpr Form kForms[] = {{property::kTimerDelaySec, 1000},
+                             {property::kTimerDelayMs, 1},
+                             {property::kTimerDeliverMs, 0},
+                             {property::kStartDeliverTime, 0}};
   for (const Form& form : kForms) {
     const auto text = FindProperty(properties, form.name);
     if (!text) continue;

@@ -90,10 +90,11 @@ class TimersTest : public BrokerFixture {
 TEST_F(TimersTest, EachTimerProperty_IsDeliveredOnTime) {
   Open();
   CreateTopic("T");
-  for (int form = 0; form < 3; ++form) {
-    const std::string forms[] = {Property("TIMER_DELAY_SEC", "+3") + Property("TIMER_DELAY_MS", 1),
-                                 Property("TIMER_DELAY_MS", 3000),
-                                 Property("TIMER_DELIVER_MS", Now() + 3000)};
+  for (int form = 0; form < 4; ++form) {
+    const std::string forms[] = {
+        Property("TIMER_DELAY_SEC", "+3") + Property("TIMER_DELAY_MS", 1), Property("TIMER_DELAY_MS", 3000),
+        Property("TIMER_DELIVER_MS", Now() + 3000) + Property("__STARTDELIVERTIME", 1),
+        Property("__STARTDELIVERTIME", Now() + 3000)};
     const int64_t due = Now() + 3000;
     ASSERT_EQ(Send({.properties = forms[form]}).code, ResponseCode::kSuccess);
     const auto messages = Decode(Pull({.offset = form, .wait = seconds(10)}));
@@ -111,13 +112,27 @@ TEST_F(TimersTest, PastTimeOrElapsedDelay_IsDeliveredImmediately) {
   EXPECT_EQ(SendIn(-seconds(1), "past"), "");
   Send({.body = "zero", .properties = Property("TIMER_DELAY_SEC", 0)});
   Send({.body = "forwarded", .properties = Property("TIMER_DELAY_SEC", 9) + Property("TIMER_OUT_MS", 1000)});
-  EXPECT_EQ(After(milliseconds(50)), (Bodies{"past", "zero", "forwarded"}));
+  Send({.body = "ons", .properties = Property("__STARTDELIVERTIME", 0)});
+  EXPECT_EQ(After(milliseconds(50)), (Bodies{"past", "zero", "forwarded", "ons"}));
   EXPECT_FALSE(broker_env_->files().Exists("/data/timerlog"));
+}
+
+TEST_F(TimersTest, StartDeliverTimeInABatch_IsRejectedUnlessItHasPassed) {
+  Open();
+  const auto send_batch = [this](int64_t due_ms) {
+    const std::string properties = Property("__STARTDELIVERTIME", due_ms);
+    std::string body;
+    AppendBatchEntry({.body = "entry", .properties = properties}, body);
+    return Send({.body = body, .batch = true}).code;
+  };
+  EXPECT_EQ(send_batch(Now() + 60'000), ResponseCode::kMessageIllegal);
+  EXPECT_EQ(send_batch(Now() - 1), ResponseCode::kSuccess);
+  EXPECT_EQ(After(milliseconds(50)), Bodies{"entry"});
 }
 
 TEST_F(TimersTest, InvalidTime_IsRejectedWithTheLimit) {
   Open();
-  for (const char* name : {"TIMER_DELAY_SEC", "TIMER_DELAY_MS", "TIMER_DELIVER_MS"}) {
+  for (const char* name : {"TIMER_DELAY_SEC", "TIMER_DELAY_MS", "TIMER_DELIVER_MS", "__STARTDELIVERTIME"}) {
     for (const char* value :
          {"-1", "soon", "1.5", "99999999999999", "9223372036854775807", "18446744073709552"}) {
       const auto sent = Send({.properties = Property(name, value)});
