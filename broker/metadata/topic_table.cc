@@ -222,14 +222,18 @@ void TopicTable::RecordChange(const std::optional<TableVersion::Step>& step, con
 }
 
 Result<TopicRef> TopicTable::CreateForSend(const AutoCreateRequest& request) {
-  const bool may_inherit = deps_.options.Get()->auto_create_topic_enable;
+  const auto options = deps_.options.Get();
+  // Apache's broker disables only TBW102, although it gives INHERIT to several of its own topics.
+  const bool disabled =
+      !options->auto_create_topic_enable &&
+      (IsSystemTopic(request.default_topic) || request.default_topic == options->broker_name ||
+       request.default_topic == options->broker_cluster_name);
   TopicRef created;
   {
     MutexLock lock(mutex_);
     if (const auto found = topics_.find(request.topic); found != topics_.end()) return found->second;
     const auto source = topics_.find(request.default_topic);
-    if (source == topics_.end() || !perm::Inherited(source->second->config.perm) ||
-        (request.default_topic == names::kAutoCreateTopic && !may_inherit)) {
+    if (disabled || source == topics_.end() || !perm::Inherited(source->second->config.perm)) {
       return Status(StatusCode::kNotFound, "the topic cannot be created automatically");
     }
     if (Status admitted = Admit(request.creator); !admitted.ok()) return admitted;

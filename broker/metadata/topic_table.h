@@ -103,7 +103,8 @@ class TopicTable final : public ReplicatedTable {
     Holder creator;
   };
   // Creates a topic for a send by copying the template topic (usually TBW102). Errors: kNotFound if the
-  // template lacks the INHERIT permission, or the limit's kResourceExhausted.
+  // template lacks the INHERIT permission, or is one of the broker's own while autoCreateTopicEnable is
+  // false; the limit's kResourceExhausted.
   Result<TopicRef> CreateForSend(const AutoCreateRequest& request);
   // Creates a retry, DLQ or other topic that needs no template. Errors: kInvalidArgument if the name is too
   // long, or the limit's kResourceExhausted.

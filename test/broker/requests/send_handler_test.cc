@@ -96,7 +96,11 @@ TEST_F(SendHandlerTest, Send_WithoutAutoCreation_IsTopicNotExist) {
   options.auto_create_topic_enable = false;
   Start(options);
   ExpectRejected({.topic = "New"}, ResponseCode::kTopicNotExist, "topic[New] not exist, apply first please!");
-  ExpectRejected({.topic = "New", .default_topic = "Nothing"}, ResponseCode::kTopicNotExist, "not exist");
+  for (const std::string& source : {std::string("Nothing"), options.broker_name, options.broker_cluster_name,
+                                    "rmq_sys_SYNC_BROKER_MEMBER_" + options.broker_name})
+    ExpectRejected({.topic = "New", .default_topic = source}, ResponseCode::kTopicNotExist, "not exist");
+  ASSERT_EQ(CreateTopic("Template", 4, 7).code, ResponseCode::kSuccess);
+  EXPECT_EQ(Send({.topic = "New", .default_topic = "Template"}).code, ResponseCode::kSuccess);
 }
 
 TEST_F(SendHandlerTest, Send_BadTopicOrQueue_IsRejectedWithApacheCodes) {
