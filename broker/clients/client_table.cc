@@ -453,8 +453,8 @@ GroupView ClientTable::View(std::string_view group, std::string_view topic, uint
     view.from_requester = own;
   };
   const auto caller = found->second.members.find(peer_id);
-  const MemberSubscription* own =
-      caller == found->second.members.end() ? nullptr : Find(caller->second.subscriptions, topic);
+  view.has_requester = caller != found->second.members.end();
+  const MemberSubscription* own = view.has_requester ? Find(caller->second.subscriptions, topic) : nullptr;
   if (own != nullptr) {
     fill_view(*own, true);
     return view;

@@ -33,7 +33,8 @@ using SubscriptionRef = std::shared_ptr<const SubscriptionEntry>;
 
 // The group state that a pull needs.
 struct GroupView {
-  bool online = false;  // At least one member is connected.
+  bool online = false;         // At least one member is connected.
+  bool has_requester = false;  // The requesting client is a member.
   proto::MessageModel message_model = proto::MessageModel::kClustering;
   SubscriptionRef subscription;  // Null: the group does not subscribe to the topic.
   int64_t sub_version = 0;       // The version that the subscribing member announced.

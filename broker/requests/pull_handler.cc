@@ -237,10 +237,6 @@ std::optional<PullHandler::Rejection> PullHandler::FindFilter(const proto::Subsc
                                                               PullJob& job) const {
   job.read.filter.reset();
   const GroupView view = deps_.clients.View(job.group, job.read.queue.topic, job.request.peer()->id());
-  if (!view.online) {
-    return Rejection{
-        ResponseCode::kSubscriptionNotExist, StrCat("the consumer's group info not exist", net::kFaq), {}};
-  }
   if (!group.consume_broadcast_enable && view.message_model == proto::MessageModel::kBroadcasting) {
     return Rejection{ResponseCode::kNoPermission,
                      StrCat("the consumer group[", job.group, "] can not consume by broadcast way"),
@@ -253,8 +249,13 @@ std::optional<PullHandler::Rejection> PullHandler::FindFilter(const proto::Subsc
         kSubscriptionForbidden};
   }
   if (view.subscription == nullptr) {
+    // After a restart of the broker, Java 4.x clients register only with their next periodic heartbeat, and
+    // Apache's broker rejects their pulls until then. Only that heartbeat shows whether they broadcast.
+    if (!view.has_requester && job.is_tag_filter && group.consume_broadcast_enable) return std::nullopt;
     return Rejection{
-        ResponseCode::kSubscriptionNotExist, StrCat("the consumer's subscription not exist", net::kFaq), {}};
+        ResponseCode::kSubscriptionNotExist,
+        StrCat("the consumer's ", view.online ? "subscription" : "group info", " not exist", net::kFaq),
+        {}};
   }
   // Versions are timestamps from the client's clock, so only versions from the same client are comparable.
   if (!view.from_requester || view.sub_version < job.sub_version) {

@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "test/broker/broker_fixture.h"
 
 namespace orbitmq::broker {
@@ -186,7 +187,8 @@ TEST_F(PullHandlerTest, Pull_Rejections_MatchApacheCodes) {
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
   EXPECT_EQ(Pull({.queue_id = 4}).code, ResponseCode::kInvalidParameter);
   EXPECT_EQ(Pull({.queue_id = -1}).code, ResponseCode::kInvalidParameter);
-  EXPECT_EQ(Pull({.with_subscription = false}).code, ResponseCode::kSubscriptionNotExist);
+  EXPECT_EQ(Pull({.expression_type = "SQL92", .with_subscription = false}).code,
+            ResponseCode::kSubscriptionNotExist);
   EXPECT_EQ(Pull({.group = std::string(121, 'g')}).code, ResponseCode::kSubscriptionGroupNotExist);
   ASSERT_EQ(CreateTopic("WriteOnly", 1, 2).code, ResponseCode::kSuccess);
   EXPECT_EQ(Pull({.topic = "WriteOnly"}).code, ResponseCode::kNoPermission);
@@ -339,6 +341,41 @@ TEST_F(PullHandlerTest, Heartbeat_Subscription_IsUsedByPulls) {
   newer_sql.ext.Set("subVersion", "2");
   newer_sql.ext.Set("expressionType", "SQL92");
   EXPECT_EQ(caller_->Call(std::move(newer_sql)).code, ResponseCode::kSubscriptionNotLatest);
+}
+
+TEST_F(PullHandlerTest, BeforeHeartbeat_TagPull_IsServedUnfiltered) {
+  Start();
+  for (const std::string tag : {"A", "B"})
+    ASSERT_EQ(Send({.properties = "TAGS\x01" + tag + "\x02"}).code, ResponseCode::kSuccess);
+  Run(milliseconds(200));
+  EXPECT_EQ(Decode(Pull({.with_subscription = false})).size(), 2u);
+  const auto other = NewCaller("other", "10.0.0.3");
+  ASSERT_EQ(Heartbeat(*other, "c2", "G", "Other").code, ResponseCode::kSuccess);
+  EXPECT_EQ(Decode(Pull({.with_subscription = false})).size(), 2u);
+  ASSERT_EQ(Heartbeat(*caller_, "c1", "G", "T", "B").code, ResponseCode::kSuccess);
+  EXPECT_EQ(Decode(Pull({.with_subscription = false})).size(), 1u);
+}
+
+TEST_F(PullHandlerTest, BeforeHeartbeat_RestrictedGroup_IsRejected) {
+  Start();
+  ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+  const auto pull_with = [this](bool consume, bool broadcast) {
+    proto::SubscriptionGroupConfig config;
+    config.group_name = "G";
+    config.consume_enable = consume;
+    config.consume_broadcast_enable = broadcast;
+    caller_->CallWithoutHeader(RequestCode::kUpdateAndCreateSubscriptiongroup, proto::EncodeBody(config));
+    return Pull({.with_subscription = false}).code;
+  };
+  EXPECT_EQ(pull_with(false, true), ResponseCode::kNoPermission);
+  EXPECT_EQ(pull_with(true, false), ResponseCode::kSubscriptionNotExist);
+  Command forbid;
+  forbid.code = RequestCode::kUpdateAndGetGroupForbidden;
+  forbid.ext.Set("group", "G");
+  forbid.ext.Set("topic", "T");
+  forbid.ext.Set("readable", "false");
+  ASSERT_EQ(caller_->Call(std::move(forbid)).code, ResponseCode::kSuccess);
+  EXPECT_EQ(pull_with(true, true), ResponseCode::kNoPermission);
 }
 
 // A parked pull uses the group's current subscription, not the one at the time of the request.
