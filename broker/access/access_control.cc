@@ -101,9 +101,9 @@ class AccessControl::Sender final : public net::Principal {
   // Returns null if the user, who is not a super user, has all of the rights.
   const Right* FirstMissing(const Rights& rights) const {
     for (const Right& right : rights) {
-      if (right.super_user_only) return &right;
-      const net::AclEntry* entry = user_->acl.Decide(right.resource(), right.actions, host_);
-      if (entry == nullptr || !entry->allow) return &right;
+      if (right.super_user_only && !(right.statistics && AllowsEvery(right.type, right.actions)))
+        return &right;
+      if (!Allows(right.resource(), right.actions)) return &right;
     }
     return nullptr;
   }
@@ -113,7 +113,9 @@ class AccessControl::Sender final : public net::Principal {
   Status Deny(int32_t code, const Right& missing, std::string_view requested) const {
     const net::AclEntry* entry =
         missing.super_user_only ? nullptr : user_->acl.Decide(missing.resource(), missing.actions, host_);
-    const std::string needs = missing.super_user_only ? "a super user" : net::ActionsText(missing.actions);
+    std::string needs = missing.super_user_only ? "a super user" : net::ActionsText(missing.actions);
+    if (missing.super_user_only && missing.statistics)
+      StrAppend(needs, ", or Get on every ", missing.type == net::ResourceType::kTopic ? "topic" : "group");
     const std::string text =
         StrCat("User:", user(), " has no permission to access ", requested, " from ", host_.IpText(), ", ",
                entry == nullptr ? "no matched policies" : "the decision is deny", ". The request needs ",
@@ -125,6 +127,16 @@ class AccessControl::Sender final : public net::Principal {
   }
 
  private:
+  bool Allows(const net::Resource& resource, net::ActionSet actions) const {
+    const net::AclEntry* entry = user_->acl.Decide(resource, actions, host_);
+    return entry != nullptr && entry->allow;
+  }
+  bool AllowsEvery(net::ResourceType type, net::ActionSet actions) const {
+    const auto allows = [&](std::string_view name) { return Allows({type, name}, actions); };
+    // Only a pattern without a prefix matches the empty name.
+    return allows("") && std::ranges::all_of(RepresentativeNames(*user_, type), allows);
+  }
+
   AccessControl& owner_;
   const UserRef user_;
   const HostAddress host_;

@@ -29,6 +29,13 @@ bool OmitsSubject(const net::RequestKind& kind, const proto::CommandView& reques
   });
 }
 
+// What rocketmq-exporter requests for each topic and its groups. The responses contain no messages.
+bool ReadsStatistics(int32_t code) {
+  using Code = proto::RequestCode;
+  return code == Code::kGetTopicStatsInfo || code == Code::kQueryTopicConsumeByWho ||
+         code == Code::kGetConsumeStats || code == Code::kGetConsumerConnectionList;
+}
+
 }  // namespace
 
 Rights RequiredRights::OfSubjects(const net::RequestKind& kind, const net::Subjects& subjects) const {
@@ -52,6 +59,9 @@ Rights RequiredRights::OfSubjects(const net::RequestKind& kind, const net::Subje
       if (const auto lite = group == nullptr ? std::nullopt : proto::LiteSettingsOf(*group))
         AddTopic(actions, lite->parent, {}, rights);
     }
+  }
+  if (ReadsStatistics(kind.code)) {
+    for (Right& right : rights) right.statistics = true;
   }
   if (kind.scope != net::Scope::kNamedSubjectsOnly && rights.empty())
     rights.push_back({net::ResourceType::kCluster, cluster_, actions});

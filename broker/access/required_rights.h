@@ -23,6 +23,9 @@ struct Right {
   bool super_user_only = false;
   // The request does not name the resource, but uses a retry topic whose name is ambiguous.
   bool shares_retry_topic = false;
+  // The request reads only statistics. Despite super_user_only, a user then has this right if they have it on
+  // every resource of the type.
+  bool statistics = false;
 
   net::Resource resource() const { return {type, name}; }
 };

@@ -252,6 +252,43 @@ TEST_F(AccessControlTest, LightQueues_NeedTheirOwnRights) {
     EXPECT_EQ(alice_->Call(request).code, 0);
 }
 
+TEST_F(AccessControlTest, StatisticsOfInternalTopics_NeedGetOnEveryTopic) {
+  const std::string topic(names::kTransHalfTopic);
+  const std::string group(names::kTransConsumerGroup);
+  const auto stats =
+      MakeRequest(RequestCode::kGetTopicStatsInfo, proto::GetTopicStatsInfoRequestHeader{topic});
+  const auto lag =
+      MakeRequest(RequestCode::kGetConsumeStats, proto::GetConsumeStatsRequestHeader{group, topic});
+  const auto exporter = NewUser("exporter", {Allow("*", "Get")});
+  EXPECT_EQ(exporter->Call(stats).code, 0);
+  EXPECT_EQ(exporter->Call(lag).code, 0);
+  EXPECT_EQ(
+      exporter->Call(RequestCode::kQueryTopicConsumeByWho, proto::QueryTopicConsumeByWhoRequestHeader{topic})
+          .code,
+      0);
+  EXPECT_NE(exporter
+                ->Call(RequestCode::kGetConsumerConnectionList,
+                       proto::GetConsumerConnectionListRequestHeader{group})
+                .code,
+            kDenied);
+  EXPECT_EQ(exporter->Call(RequestCode::kQueryMessage, proto::QueryMessageRequestHeader{topic, "key"}).code,
+            kDenied);
+
+  const auto topics_only = NewUser("topics", {Allow("Topic:*", "Get"), Allow("Group:CID*", "Get")});
+  EXPECT_EQ(topics_only->Call(stats).code, 0);
+  EXPECT_EQ(topics_only->Call(lag).code, kDenied);
+
+  proto::PolicyEntryInfo hidden = Allow("Topic:B", "Get");
+  hidden.decision = "Deny";
+  int number = 0;
+  for (const AclEntries& entries :
+       {AclEntries{Allow("Topic:RMQ*", "Get")}, AclEntries{Allow("Topic:*", "Sub")},
+        AclEntries{Allow("Topic:*", "Get"), hidden}}) {
+    const proto::Command reply = NewUser(StrCat("user", ++number), entries)->Call(stats);
+    EXPECT_TRUE(reply.remark.ends_with("a super user, or Get on every topic.")) << number << reply.remark;
+  }
+}
+
 TEST_F(AccessControlTest, SystemTopicsAndOmittedNames_AreNotCoveredByTopicRights) {
   Admin(PutAcl("alice", {Allow("Topic:*", "All"), Allow("Group:*", "All")}));
   for (const auto topic :
