@@ -350,7 +350,8 @@ Handlers::Handlers(const Dependencies& p)
             p.stats, p.limits, put, p.dedup_executor}),
       pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, reads, p.parked_requests, p.store,
             p.stats, p.replica.replicas, p.limits[Limit::kParkedRequests]}),
-      offsets({p.options, p.topics, p.groups, p.offsets, p.clients, claims, p.store,
+      offsets({p.options, p.topics, p.groups, p.offsets, p.clients, claims, p.store, p.env.clock(),
+               p.read_pool, p.limits[Limit::kQueuedRequests],
                p.durable_state == nullptr ? nullptr : &p.durable_state->journal}),
       clients({p.env, p.options, p.topics, p.groups, p.offsets, p.clients, p.locks,
                [&time = p.promotion_time] {

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/requests/offset_handler.h"
 
+#include <chrono>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "broker/elected_durability/ack_gate.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/lite_topic.h"
+#include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/queue_claims.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
 #include "remoting/rpc/replies.h"
@@ -19,6 +22,14 @@ using proto::ResponseCode;
 
 namespace {
 
+// A new group does not replay a queue whose first message is this old.
+constexpr std::chrono::hours kReplayAgeMax{24};
+
+// These queues hold messages for particular consumers, which must receive them however late they start.
+bool ReplaysAnyHistory(std::string_view topic) {
+  return IsRetryTopic(topic) || IsDlqTopic(topic) || IsLightQueue(topic);
+}
+
 OffsetKey OffsetKeyOfCommit(const proto::UpdateConsumerOffsetRequestHeader& header) {
   return {header.consumer_group, header.topic, header.queue_id};
 }
@@ -26,7 +37,7 @@ OffsetKey OffsetKeyOfCommit(const proto::UpdateConsumerOffsetRequestHeader& head
 }  // namespace
 
 void OffsetHandler::Query(net::ServerRequest request) {
-  const auto header = HeaderOrReply<proto::QueryConsumerOffsetRequestHeader>(request);
+  const auto header = HeaderOrReply<QueryHeader>(request);
   if (!header) return;
   const OffsetKey key{header->consumer_group, header->topic, header->queue_id};
   net::Response response;
@@ -38,17 +49,43 @@ void OffsetHandler::Query(net::ServerRequest request) {
       return ReplyError(request, ResponseCode::kInvalidParameter, std::string(claim.status().text()));
     response.ext.Set(proto::queue_claim::kField, std::string(*claim));
   }
-  if (const auto offset = deps_.offsets.Query(key))
-    return ReplyWithOffset(std::move(request), key, *offset, std::move(response));
   // If a queue still has its first message, a new group starts there regardless of its configured start
   // position. This is Apache's rule; without it the group would skip messages sent before it first started.
   // Archived messages do not count, or every new group would replay them.
-  const QueueKey queue{header->topic, header->queue_id};
-  const bool untrimmed = deps_.store.archive().TiersOf(queue).local_min.value <= 0;
-  const auto range = deps_.store.Range(queue);
-  const int64_t min = range ? range->min.value : 0;
-  if ((header->set_zero_if_not_found.value_or(true) && untrimmed) || deps_.offsets.MayHaveUnknownGroups(key))
-    return ReplyWithOffset(std::move(request), key, min, std::move(response));
+  QueueKey queue{header->topic, header->queue_id};
+  const bool from_first = header->set_zero_if_not_found.value_or(true) && !deps_.offsets.Query(key) &&
+                          deps_.store.archive().TiersOf(queue).local_min.value <= 0;
+  if (!from_first || ReplaysAnyHistory(queue.topic) || !deps_.store.Range(queue))
+    return ReplyToQuery(std::move(request), *header, from_first, std::move(response));
+  // The age of the first message decides, and reading it may wait for the disk.
+  auto slot = deps_.queued_limit.Reserve(request.holder());
+  if (!slot.ok()) return request.Reply(net::BusyResponse(slot.status()));
+  const uint64_t peer = request.peer()->id();
+  request.ReleaseFrame();
+  deps_.read_pool.Post(header->consumer_group, peer,
+                       [this, request = std::move(request), header = *header, queue = std::move(queue),
+                        response = std::move(response), slot = *std::move(slot)]() mutable {
+                         slot.Release();
+                         ReplyToQuery(std::move(request), header, !HasOldHistory(queue), std::move(response));
+                       });
+}
+
+// Apache's broker tests whether the message is likely to be in memory. The store time is in the record, so
+// replicas agree on it. If the record cannot be read, replaying is safer than skipping.
+bool OffsetHandler::HasOldHistory(const QueueKey& queue) const {
+  const auto stored = deps_.store.StoreTimeAt(queue, QueueOffset{0});
+  return stored && *stored <= deps_.clock.Wall() - kReplayAgeMax;
+}
+
+void OffsetHandler::ReplyToQuery(net::ServerRequest request, const QueryHeader& header, bool from_first,
+                                 net::Response response) {
+  const OffsetKey key{header.consumer_group, header.topic, header.queue_id};
+  if (const auto offset = deps_.offsets.Query(key))
+    return ReplyWithOffset(std::move(request), key, *offset, std::move(response));
+  if (from_first || deps_.offsets.MayHaveUnknownGroups(key)) {
+    const auto range = deps_.store.Range({header.topic, header.queue_id});
+    return ReplyWithOffset(std::move(request), key, range ? range->min.value : 0, std::move(response));
+  }
   response.code = ResponseCode::kQueryNotFound;
   response.remark = "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first";
   request.Reply(std::move(response));

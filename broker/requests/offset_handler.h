@@ -8,6 +8,9 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/service/read_pool.h"
+#include "common/base/clock.h"
+#include "common/limits/shared_limit.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/rpc_server.h"
 #include "store/api/message_store.h"
@@ -26,6 +29,9 @@ class OffsetHandler final {
     const ClientTable& clients;
     QueueClaims& claims;
     store::MessageStore& store;
+    const Clock& clock;
+    ReadPool& read_pool;
+    SharedLimit& queued_limit;         // Of the requests that wait in `read_pool`.
     OffsetJournal* journal = nullptr;  // Null without a controller.
   };
   explicit OffsetHandler(Dependencies deps) : deps_(deps) {}
@@ -39,6 +45,13 @@ class OffsetHandler final {
 
  private:
   using CommitHeader = proto::UpdateConsumerOffsetRequestHeader;
+  using QueryHeader = proto::QueryConsumerOffsetRequestHeader;
+  // Whether the queue's first message is too old for a new group to start there. Blocks.
+  bool HasOldHistory(const QueueKey& queue) const;
+  // Responds with the group's offset. If it has none, `from_first` selects the start of the queue instead of
+  // QUERY_NOT_FOUND.
+  void ReplyToQuery(net::ServerRequest request, const QueryHeader& header, bool from_first,
+                    net::Response response);
   void ReplyWithOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset,
                        net::Response response);
   Status Commit(const net::ServerRequest& request, const CommitHeader& header);

@@ -312,6 +312,7 @@ void StandbySync::CommitUnlessMasterIsAhead(const std::shared_ptr<const Forwarde
   query.consumer_group = commit->header.consumer_group;
   query.topic = commit->header.topic;
   query.queue_id = commit->header.queue_id;
+  query.set_zero_if_not_found = false;  // A commit of 0 must arrive too, because that default expires.
   net::BrokerStub(deps_.rpc).QueryConsumerOffset(
       commit->master, query, kTimeout,
       lifetime_.Guard([this, commit](const Result<std::optional<int64_t>>& committed) {

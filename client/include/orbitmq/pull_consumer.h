@@ -57,7 +57,7 @@ struct PullConsumerOptions {
   // Start time for ConsumeFrom::kTimestamp. If unset, 30 minutes before Start().
   std::optional<Timestamp> consume_timestamp{};
 
-  // Whether a new group reads a queue from the beginning if retention has not yet deleted any of it. See
+  // Whether a new group reads a queue from the beginning if its first message is less than a day old. See
   // PushConsumerOptions::untrimmed_queues_from_first.
   bool untrimmed_queues_from_first = true;
 

@@ -67,8 +67,8 @@ struct PushConsumerOptions {
   std::optional<Timestamp> consume_timestamp{};
 
   // If true, a new group reads an untrimmed queue from the beginning even with kLastOffset, as the
-  // Java client does. A queue is untrimmed until retention deletes its first message, which usually takes at
-  // least 3 days. If false, and always in broadcasting mode, `consume_from` applies to every queue.
+  // Java client does. A queue counts as untrimmed while it has its first message and that is less than a day
+  // old. If false, and always in broadcasting mode, `consume_from` applies to every queue.
   bool untrimmed_queues_from_first = true;
 
   // Strategy for dividing queues among group members. All members must use the same one.

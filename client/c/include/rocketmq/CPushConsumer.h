@@ -23,8 +23,8 @@ ROCKETMQ_C_LINKAGE CPushConsumer* CreatePushConsumer(const char* group);
 // Validates the options and starts the consumer, unless it is running. It needs a subscription and a
 // callback. Returns PUSHCONSUMER_START_FAILED on failure.
 //
-// A new group starts at the end of each queue, except that it reads a queue from the beginning if retention
-// has not yet deleted any of it.
+// A new group starts at the end of each queue, except that it reads a queue from the beginning if its first
+// message is less than a day old.
 ROCKETMQ_C_LINKAGE int StartPushConsumer(CPushConsumer* consumer);
 
 // Waits for running callbacks, commits the offsets, leaves the group, and releases the consumer's threads and

@@ -7,7 +7,7 @@ namespace rocketmq {
 enum ConsumeType { CONSUME_ACTIVELY, CONSUME_PASSIVELY };
 
 // Where a consumer starts in a queue for which it has no saved offset. With CLUSTERING, brokers make a new
-// group read a queue from the beginning until retention has deleted its first message.
+// group read a queue from the beginning if its first message is less than a day old.
 enum ConsumeFromWhere {
   CONSUME_FROM_LAST_OFFSET,  // At the end. As in the Java client, the next three mean the same.
   CONSUME_FROM_LAST_OFFSET_AND_FROM_MIN_WHEN_BOOT_FIRST,

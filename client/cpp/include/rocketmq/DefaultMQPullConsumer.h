@@ -56,7 +56,7 @@ class ROCKETMQ_CLASS DefaultMQPullConsumer : public OrbitMQClientBase {
 
   // Returns the remembered offset. If there is none, or with `from_broker`, fetches and remembers the group's
   // committed offset. Returns -1 if the broker has none, and -2 after a failure. For a new group, brokers
-  // report 0 until retention has deleted the queue's first message.
+  // report 0 if the queue's first message is less than a day old.
   ROCKETMQ_ABI int64 fetchConsumeOffset(const MQMessageQueue& queue, bool from_broker);
 
   // These methods have no effect, here or in rocketmq-client-cpp.
