@@ -98,19 +98,24 @@ void ConsumerQueue::ResolveStartOffset() {
   const bool from_first =
       options.untrimmed_queues_from_first && options.consume_from != ConsumeFrom::kTimestamp;
   if (!from_first && !IsRetryTopic(queue().topic)) header.set_zero_if_not_found = false;
+  // A 0 may only be the broker's default for a young queue. Commit it, or a later start would skip messages.
+  const bool zero_expires = from_first && options.consume_from == ConsumeFrom::kLastOffset;
   claim_->QueryOffset(
       broker->endpoint, header, kOffsetTimeout,
-      [weak = weak_from_this(), at = broker->endpoint](Result<std::optional<int64_t>> offset) {
+      [weak = weak_from_this(), at = broker->endpoint, zero_expires](Result<std::optional<int64_t>> offset) {
         const auto self = weak.lock();
         if (!self || self->dropped() || self->start_offset_resolved()) return;
         if (!offset.ok())
           return self->OnStartOffsetResolved(offset.status(), CommitPoint::Start::kGroupOffset);
         if (self->claim_->contested()) return self->ScheduleRetry(kContestedDelay);
         if (!*offset && !self->start_not_before_) return self->ResolveDefaultStartOffset();
+        const int64_t start = std::max(offset->value_or(-1), self->start_not_before_.value_or(-1));
+        const bool is_new = zero_expires && start == 0;
         if (*offset)
-          self->confirmed_commit_ = {**offset, at, kConfirmationsRequired, self->owner_.instance().Now()};
-        self->OnStartOffsetResolved(std::max(offset->value_or(-1), self->start_not_before_.value_or(-1)),
-                                    CommitPoint::Start::kGroupOffset);
+          self->confirmed_commit_ = {**offset, at, is_new ? 0 : kConfirmationsRequired,
+                                     self->owner_.instance().Now()};
+        self->OnStartOffsetResolved(
+            start, is_new ? CommitPoint::Start::kNewGroup : CommitPoint::Start::kGroupOffset);
       });
 }
 

@@ -51,6 +51,17 @@ TEST_F(UntrimmedQueueTest, NewGroup_StartsAtFirstMessageUnlessDisabledOrGivenATi
   }
 }
 
+// The broker stops reporting 0 when the queue's first message is a day old.
+TEST_F(UntrimmedQueueTest, NewGroup_StopsBeforeAnyMessage_HasCommittedItsStart) {
+  RouteToA(1);
+  PushConsumerOptions options = ConsumerOptions();
+  options.consume_from = ConsumeFrom::kLastOffset;
+  StartConsumer(options, RecordingListener());
+  Run(seconds(2));
+  EXPECT_TRUE(Shutdown(*consumer_, seconds(1))->ok());
+  EXPECT_EQ(a_->fake.CommittedOffset(options.group, {options.subscriptions.front().topic, "a", 0}), 0);
+}
+
 TEST_F(ConsumerTest, RetryQueueWithoutAnOffset_IsNotSkippedWithATimestamp) {
   RouteToA(1);
   PushConsumerOptions options = ConsumerOptions();
