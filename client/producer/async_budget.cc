@@ -17,12 +17,9 @@ constexpr size_t kShareToFreeBytes = 7;
 std::string_view BrokerOf(const Message& message, const SendOptions& options, const RoutePtr& route) {
   if (options.queue) return options.queue->broker_name;
   if (!route || route->brokers.size() < 2) return {};
-  const auto& ring = route->hash_ring;
-  if (!message.lite_topic.empty()) return QueueOfLiteTopic(message.lite_topic, ring).broker_name;
-  if (!options.sharding_key.empty())
-    return ring[QueueIndexOfKey(options.sharding_key, ring.size())].broker_name;
-  if (message.idempotency_key.empty()) return {};
-  return QueueOfIdempotencyKey(IdOfIdempotencyKey(message.idempotency_key), ring).broker_name;
+  const std::string id = options.sharding_key.empty() ? IdOfIdempotencyKey(message.idempotency_key) : "";
+  const auto index = RingIndexOf({message.lite_topic, HashOfKey(options.sharding_key), id}, route->hash_ring);
+  return index ? route->hash_ring[*index].broker_name : std::string_view();
 }
 
 }  // namespace

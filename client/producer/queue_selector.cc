@@ -94,8 +94,12 @@ const MessageQueue& QueueOfIdempotencyKey(std::string_view key, const std::vecto
   return *best;
 }
 
-const MessageQueue& QueueOfLiteTopic(std::string_view name, const std::vector<MessageQueue>& ring) {
-  return ring[static_cast<size_t>(net::ConsistentRingIndex(name, std::ssize(ring)))];
+std::optional<size_t> RingIndexOf(const QueueKeys& keys, const std::vector<MessageQueue>& ring) {
+  if (!keys.lite_topic.empty())
+    return static_cast<size_t>(net::ConsistentRingIndex(keys.lite_topic, std::ssize(ring)));
+  if (keys.key_hash) return QueueIndexOfHash(*keys.key_hash, ring.size());
+  if (keys.idempotent_id.empty()) return std::nullopt;
+  return static_cast<size_t>(&QueueOfIdempotencyKey(keys.idempotent_id, ring) - ring.data());
 }
 
 }  // namespace orbitmq::client

@@ -69,7 +69,14 @@ size_t QueueIndexOfHash(int32_t hash, size_t queue_count);
 // releases must agree, so the mapping must never change.
 const MessageQueue& QueueOfIdempotencyKey(std::string_view key, const std::vector<MessageQueue>& ring);
 
-// Matches Apache's proxy and the gRPC endpoint. `ring` must not be empty.
-const MessageQueue& QueueOfLiteTopic(std::string_view name, const std::vector<MessageQueue>& ring);
+// The properties of a send that can determine its queue, in order of precedence.
+struct QueueKeys {
+  std::string_view lite_topic{};
+  std::optional<int32_t> key_hash{};  // Of the sharding key.
+  std::string_view idempotent_id{};   // The message id, if it stems from an idempotency key.
+};
+// The index of the queue that `keys` select, or nullopt if they select none. Lite topics map to the same
+// queues as in Apache's proxy and the gRPC endpoint. `ring` must not be empty.
+std::optional<size_t> RingIndexOf(const QueueKeys& keys, const std::vector<MessageQueue>& ring);
 
 }  // namespace orbitmq::client

@@ -27,11 +27,6 @@ SendStatus SendStatusOf(int32_t code) {
 
 }  // namespace
 
-const MessageQueue& Sender::Operation::QueueOfKey(const std::vector<MessageQueue>& ring) const {
-  if (!target.lite_topic.empty()) return QueueOfLiteTopic(target.lite_topic, ring);
-  return ring[QueueIndexOfHash(target.key_hash.value_or(0), ring.size())];
-}
-
 Status Sender::Operation::CheckPin(const TopicRoute& current) {
   const std::string& broker = pinned->broker_name;
   const auto group = current.brokers.find(broker);
@@ -49,8 +44,8 @@ Status Sender::Operation::CheckPin(const TopicRoute& current) {
   } else if (queue_count > 0 && !target.queue) {
     // The queue count may have changed. The window covers all queues of the replica group.
     pinned->queue_id %= queue_count;
-    const MessageQueue& of_key = QueueOfKey(ring);
-    if (target.key_hash && of_key.broker_name == broker) pinned->queue_id = of_key.queue_id;
+    const auto of_key = RingIndexOf({target.lite_topic, target.key_hash}, ring);
+    if (of_key && ring[*of_key].broker_name == broker) pinned->queue_id = ring[*of_key].queue_id;
   }
   return {};
 }

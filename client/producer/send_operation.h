@@ -62,8 +62,6 @@ struct Sender::Operation {
     target.first_queue.reset();
     if (on_delayed) on_delayed(cause);
   }
-  // The queue that the sharding key selects. `ring` must not be empty.
-  const MessageQueue& QueueOfKey(const std::vector<MessageQueue>& ring) const;
   // Adapts the pin to a newer route, or removes it. Returns an error if the send must end.
   Status CheckPin(const TopicRoute& current);
   void RecordPersisted(Persisted by_last_attempt);

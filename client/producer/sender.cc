@@ -186,9 +186,7 @@ void Sender::PickQueue(const OperationPtr& op, const RoutePtr& route, std::optio
   }
   const auto& ring = route->hash_ring;
   if (selected) return Attempt(op, ring[*selected % ring.size()]);
-  if (op->target.key_hash) return Attempt(op, op->QueueOfKey(ring));
-  if (op->message.has_idempotency_key)
-    return Attempt(op, QueueOfIdempotencyKey(op->message.message_id, ring));
+  if (const auto index = RingIndexOf(op->target.KeysOf(op->message), ring)) return Attempt(op, ring[*index]);
   if (const auto first = std::exchange(op->target.first_queue, {})) return Attempt(op, *first);
   const auto& queues = route->publish_queues;
   const auto next = RotationOf(op->message.topic)

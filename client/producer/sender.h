@@ -55,6 +55,10 @@ struct SendTarget {
 
   // Whether the application chooses the queue.
   bool has_fixed_queue() const { return queue || key_hash || selector; }
+  // The result points into this object and `outgoing`.
+  QueueKeys KeysOf(const OutgoingMessage& outgoing) const {
+    return {lite_topic, key_hash, outgoing.has_idempotency_key ? outgoing.message_id : std::string_view()};
+  }
 };
 
 // Sends messages for one producer group: resolves the route, selects a queue and retries until the deadline.

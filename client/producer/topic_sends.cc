@@ -140,21 +140,21 @@ SendLane& TopicSends::LaneOf(const SendRecord& send, std::string_view entry) {
   if (!route_) return unrouted_;
   const auto& ring = route_->hash_ring;
   if (send.extras && send.extras->queue) return LaneOf(*send.extras->queue);
+  QueueKeys keys{.key_hash = send.key_hash};
   if (send.solo) {
     const SendTarget& target = send.solo->target;
     if (target.queue) return LaneOf(*target.queue);
     if (const auto& earlier = send.solo->message.earlier_queue; earlier && !send.key_hash)
       return LaneOf({qualified_name_, earlier->broker_name, earlier->queue_id});
     if (target.selector) return selected_;
-    if (!target.lite_topic.empty()) return LaneOf(QueueOfLiteTopic(target.lite_topic, ring));
+    keys = target.KeysOf(send.solo->message);
+  } else if (!send.key_hash && send.has_idempotency_key()) {
+    keys.idempotent_id = IdOf(send, entry);
   }
-  if (send.key_hash) {
-    const size_t index = QueueIndexOfHash(*send.key_hash, ring.size());
-    if (ring_lanes_[index] == nullptr) ring_lanes_[index] = &LaneOf(ring[index]);
-    return *ring_lanes_[index];
-  }
-  if (!send.has_idempotency_key()) return any_queue_;
-  return LaneOf(QueueOfIdempotencyKey(send.solo ? send.solo->message.message_id : IdOf(send, entry), ring));
+  const auto index = RingIndexOf(keys, ring);
+  if (!index) return any_queue_;
+  if (ring_lanes_[*index] == nullptr) ring_lanes_[*index] = &LaneOf(ring[*index]);
+  return *ring_lanes_[*index];
 }
 
 void TopicSends::Activate(SendLane& lane) {
