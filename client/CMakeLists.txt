@@ -25,6 +25,7 @@ orbitmq_module(NAME client
     group/process_queue.cc
     group/pull_size.cc
     group/queue_claim.cc
+    message/batch_results.cc
     message/outgoing_message.cc
     message/popped_message.cc
     message/received_message.cc

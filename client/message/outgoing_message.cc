@@ -325,13 +325,6 @@ bool MayBeStored(std::span<const Message> messages) {
   });
 }
 
-std::string_view TakeId(std::string_view ids, size_t& position) {
-  const std::string_view rest = ids.substr(position);
-  const size_t comma = rest.find(',');
-  if (comma != std::string_view::npos) position += comma + 1;
-  return rest.substr(0, comma);
-}
-
 void PrepareResend(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks, SendOutcome& outcome) {
   if (MayBeStored(outcome.messages))
     static_cast<Result<SendResult>&>(outcome) = outcome.status().WithPersisted(Persisted::kMaybe);

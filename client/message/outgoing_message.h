@@ -42,10 +42,6 @@ enum class SendHooks : uint8_t { kNone, kHaveRun };
 // `failure` is null if the send was rejected before it was routed.
 void PrepareResend(const std::shared_ptr<const FailedSend>& failure, SendHooks hooks, SendOutcome& outcome);
 
-// Returns the id at `position` in the comma-separated ids of a batch, and advances `position`. The last id
-// repeats, because a batch that is stored as one record has only one.
-std::string_view TakeId(std::string_view ids, size_t& position);
-
 // A message or batch ready to be sent: validated, compressed and assigned an id. Every attempt sends the same
 // content.
 struct OutgoingMessage {

@@ -4,53 +4,37 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/java_int.h"
+#include "client/message/batch_results.h"
 
 namespace orbitmq::client {
 namespace {
 
-// Steps through the results of a request's sends.
+// Pairs a request's sends with their results.
 class ResultCursor final {
  public:
   ResultCursor(std::shared_ptr<RecordList> sends, RequestResult ended)
-      : sends_(std::move(sends)), ended_(std::move(ended)) {
-    // The list has an id for each message, so it must not be copied with each result.
-    if (ended_.result.ok()) offset_ids_ = std::exchange(ended_.result->offset_message_id, {});
-  }
+      : sends_(std::move(sends)),
+        results_(std::move(ended.result), std::move(ended.positions)),
+        pinned_(std::move(ended.pinned)) {}
 
   RecordList& sends() const { return *sends_; }
-  const RequestResult& ended() const { return ended_; }
+  bool ok() const { return results_.ok(); }
+  const std::optional<MessageQueue>& pinned() const { return pinned_; }
   bool done() const { return next_ == sends_->records.size(); }
 
   // Assigns to `result`, which keeps the memory of its strings.
   SendRecord& Next(Result<SendResult>& result) {
-    const size_t index = next_++;
-    SendRecord& send = sends_->records[index];
-    if (result.ok() && ended_.result.ok()) {
-      *result = *ended_.result;
-    } else {
-      result = ended_.result;
-    }
-    if (!result.ok()) return send;
-    result->message_id = IdOf(send, sends_->EntryOf(send));
-    result->offset_message_id = TakeId(offset_ids_, next_offset_id_);
-    result->queue_offset += static_cast<int64_t>(index);
-    if (ended_.positions.empty()) return send;
-    const std::string_view position = TakeId(ended_.positions, next_position_);
-    const size_t colon = position.find(':');
-    result->queue.queue_id =
-        ParseJavaInt<int32_t>(position.substr(0, colon)).value_or(result->queue.queue_id);
-    result->queue_offset = ParseJavaInt<int64_t>(position.substr(colon + 1)).value_or(result->queue_offset);
+    SendRecord& send = sends_->records[next_++];
+    results_.Next(result);
+    if (result.ok()) result->message_id = IdOf(send, sends_->EntryOf(send));
     return send;
   }
 
  private:
   std::shared_ptr<RecordList> sends_;
-  RequestResult ended_;
-  std::string offset_ids_;
+  BatchResults results_;
+  std::optional<MessageQueue> pinned_;
   size_t next_ = 0;
-  size_t next_offset_id_ = 0;
-  size_t next_position_ = 0;
 };
 
 // The callbacks of a request's sends. They share one task, and refill one outcome.
@@ -96,7 +80,7 @@ class Callbacks final {
       message.idempotency_key = extras->idempotency_key;
       message.resend_token = extras->resend_token;
     }
-    const FailedSend failure{std::string(IdOf(send, entry)), results_.ended().pinned};
+    const FailedSend failure{std::string(IdOf(send, entry)), results_.pinned()};
     PrepareResend(std::make_shared<const FailedSend>(failure), hooks_, outcome_);
   }
 
@@ -118,7 +102,7 @@ void Observe(const SendContext& context, const ResultCursor& results) {
   if (context.options.client.metrics) {
     MessageMetrics metrics;
     for (const SendRecord& send : sends.records)
-      CountMessage(metrics, results.ended().result.ok(), body_bytes(send), now - send.admitted);
+      CountMessage(metrics, results.ok(), body_bytes(send), now - send.admitted);
     context.observer->AddSent(metrics);
   }
   if (std::ranges::none_of(sends.records, IsObserved)) return;

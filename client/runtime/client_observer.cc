@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/message/batch_results.h"
 #include "client/message/outgoing_message.h"
 #include "client/message/trace_context.h"
 #include "client/runtime/client_instance.h"
@@ -36,23 +37,6 @@ std::string_view TracedState(int32_t commit_or_rollback) {
   const TransactionType type = TransactionTypeOf(commit_or_rollback);
   if (type == TransactionType::kCommit) return "COMMIT_MESSAGE";
   return type == TransactionType::kRollback ? "ROLLBACK_MESSAGE" : "UNKNOW";
-}
-
-// Splits the result of one send into a result for each of its `count` messages.
-std::vector<Result<SendResult>> ResultOfEach(Result<SendResult> combined, size_t count) {
-  if (count == 1 || !combined.ok()) return std::vector<Result<SendResult>>(count, combined);
-  const std::string joined_ids = std::exchange(combined->message_id, {});
-  const std::string joined_offset_ids = std::exchange(combined->offset_message_id, {});
-  const auto ids = Split(joined_ids, ',');
-  const auto offset_ids = Split(joined_offset_ids, ',');
-  std::vector<Result<SendResult>> each(count, combined);
-  for (size_t i = 0; i < count; ++i) {
-    // A batch that is stored as one record has a single id.
-    if (!ids.empty()) each[i]->message_id = ids[std::min(i, ids.size() - 1)];
-    if (!offset_ids.empty()) each[i]->offset_message_id = offset_ids[std::min(i, offset_ids.size() - 1)];
-    each[i]->queue_offset += static_cast<int64_t>(i);
-  }
-  return each;
 }
 
 }  // namespace
@@ -293,7 +277,9 @@ Completion<SendResult> ClientObserver::TrackSend(std::span<const Message> messag
     const Duration took = self->clock_.Monotonic() - began;
     for (const size_t bytes : sizes) self->RecordMetrics(&ClientMetrics::sent, combined.ok(), bytes, took);
     if (states.empty()) return;
-    auto each = ResultOfEach(std::move(combined), states.size());
+    std::vector<Result<SendResult>> each(states.size(), SendResult());
+    BatchResults batch(std::move(combined));
+    for (Result<SendResult>& result : each) batch.Next(result);
     for (size_t i = 0; i < states.size(); ++i) self->TraceSend(states[i], sizes[i], each[i], took);
     if (std::ranges::all_of(states, [](const SendState& state) { return state.after_hooks.empty(); })) return;
     run([self, calls = std::move(states), results = std::move(each)]() mutable {
