@@ -322,7 +322,7 @@ Status BrokerProcess::Listen() {
   auto tls = net::NewServerTlsContext(options->tls);
   if (!tls.ok()) return tls.status();
   certificates_.Watch(*tls);
-  net::RpcServerOptions server;
+  net::RpcServerOptions server = net::ClientPortOptions(options->access);
   server.name = "broker";
   const auto port = static_cast<uint16_t>(options->listen_port);
   server.listen = {{options->bind_address, port}};
@@ -331,8 +331,6 @@ Status BrokerProcess::Listen() {
   server.tls = *std::move(tls);
   server.idle_timeout = std::chrono::seconds(options->server_channel_max_idle_seconds);
   server.limits = limits_;
-  server.unauthenticated_peers = options->access.unauthenticated_peers;
-  server.proxy_protocol_senders = options->access.proxy_protocol_senders;
   if (access_ != nullptr) server.check = std::bind_front(&AccessControl::Check, access_.get());
   server_ = net::RpcServer::New(env_, std::move(server), PointersTo(executors_.io));
   SetLimitProbes({tables_, *clients_, *store_, *locks_, *parked_requests_}, *limits_);

@@ -131,6 +131,7 @@ net::Response ConfigHandlers::GetOptions(const net::ServerRequest&) const {
       RenderProperties({NamesrvOptionTable().Bind(options), net::MetricsOptionTable().Bind(options.metrics),
                         LimitOptionTable(LimitScope::kServer).Bind(options.limits)}) +
       (options.enable_controller ? controller_identity : "") + net::RenderAccessMode(options.access) +
+      net::RenderPlaintextClients(options.access) +
       (options.has_controllers() ? net::RenderRecoveryWarning(options.access) : "") +
       net::RenderSecurityWarnings(env_, {options.access, options.tls, options.config_file}));
 }

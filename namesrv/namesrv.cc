@@ -67,13 +67,11 @@ class NamesrvProcess final : public Namesrv {
     if (!tls.ok()) return tls.status();
     certificates_.Watch(*tls);
     if (Status s = OpenAccess(*options); !s.ok()) return s;
-    net::RpcServerOptions server;
+    net::RpcServerOptions server = net::ClientPortOptions(options->access);
     server.check = access_->AsRequestCheck(
         [this](const proto::CommandView& request) { return TargetOf(*routes_.snapshot(), request); });
     server.name = "namesrv";
     server.limits = limits_;
-    server.unauthenticated_peers = options->access.unauthenticated_peers;
-    server.proxy_protocol_senders = options->access.proxy_protocol_senders;
     server.listen = {{options->bind_address, static_cast<uint16_t>(options->listen_port)}};
     server.tls_mode = options->tls.mode;
     server.tls = *std::move(tls);

@@ -175,7 +175,7 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
   const net::Peer& peer = *request.peer();
   Status status;
   if (NeedsSignature(kind, peer)) {
-    const bool lacks_users = options_.enforced() && users_.unusable();
+    const bool lacks_users = (options_.enforced() || peer.exempt_from_tls()) && users_.unusable();
     status = Authenticate(request, principal);
     // Clients retry this code on another broker, but give up after a denial.
     if (!status.ok() && lacks_users) {
@@ -186,9 +186,10 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
     if (status.ok()) {
       status = Authorize(kind, command, static_cast<const Sender&>(*principal));
     } else {
-      status = Deny({kind.code, authenticator_.ClaimedUser(net::Authenticator::ClaimOf(request)),
-                     peer.remote_host(), Origin::kClaimed},
-                    nullptr, std::string(status.text()));
+      status =
+          Deny({kind.code, authenticator_.ClaimedUser(net::Authenticator::ClaimOf(request)),
+                peer.remote_host(), peer.exempt_from_tls() ? Origin::kClaimedWithoutTls : Origin::kClaimed},
+               nullptr, std::string(status.text()));
     }
   } else {
     principal = nullptr;
@@ -256,6 +257,7 @@ bool AccessControl::Permits(const net::Principal* sender, const proto::RightsQue
 }
 
 bool AccessControl::NeedsSignature(const net::RequestKind& kind, const net::Peer& peer) const {
+  if (peer.exempt_from_tls()) return true;
   // Without a user table, the handlers explain how to enable it.
   if (kind.scope == net::Scope::kSuperUser) return users_.enabled();
   // Apache's controllers do not sign.
@@ -316,6 +318,7 @@ Result<UserRef> AccessControl::VerifySender(const net::Authenticator::Claim& cla
   if (Status verified = authenticator_.Verify(claim, passwords, proven); !verified.ok()) return verified;
   // The signature of the cluster key covers the request code.
   if (user->super_user && user != server_user_) options_.plaintext_signers->Record(env_, name, claim.peer);
+  if (user->super_user && claim.peer.exempt_from_tls()) return net::Authenticator::NeedsTls(name);
   return user;
 }
 
@@ -337,7 +340,8 @@ Status AccessControl::Authorize(const net::RequestKind& kind, const proto::Comma
 
 Status AccessControl::Deny(const Origin& origin, const Right* missing, std::string text) const {
   const net::RequestKind& kind = kind_of_(origin.code);
-  const bool enforced = !options_.dry_run || kind.scope == net::Scope::kSuperUser;
+  const bool enforced = !options_.dry_run || kind.scope == net::Scope::kSuperUser ||
+                        origin.identity == Origin::kClaimedWithoutTls;
   using Kind = net::AuditLog::Kind;
   audit_->Record(origin.identity == Origin::kVerified ? Kind::kDenial : Kind::kAnonymous,
                  {.user = Printable(origin.user),

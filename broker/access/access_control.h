@@ -28,6 +28,7 @@ namespace orbitmq::broker {
 //   3. When a user loses a right or a password, every connection on which they have authenticated is closed,
 //      which ends their parked requests and group memberships. A connection on which a super user has changed
 //      users is closed a few seconds later, so that it still receives the response.
+//   4. On a connection that is exempt from TLS, every request needs a normal user's signature in every mode.
 class AccessControl final {
  public:
   struct Dependencies {
@@ -70,7 +71,8 @@ class AccessControl final {
     int32_t code = 0;
     std::string_view user;
     const HostAddress& host;
-    enum Identity : uint8_t { kVerified, kClaimed } identity = kVerified;
+    // kClaimedWithoutTls: on a connection that is exempt from TLS, so even a dry run denies it.
+    enum Identity : uint8_t { kVerified, kClaimed, kClaimedWithoutTls } identity = kVerified;
   };
   bool NeedsSignature(const net::RequestKind& kind, const net::Peer& peer) const;
   // Sets `principal` to the sender, or to null on failure. `principal` is that of the connection's previous

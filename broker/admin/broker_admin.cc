@@ -250,11 +250,11 @@ void BrokerAdmin::GetConfig(net::ServerRequest request) {
   // Omit the TLS options and most access options, which reveal the location of keys. mqadmin doctor and
   // explainAccess need the rest.
   const auto& access = options.access;
-  std::string more = StrCat("authenticationEnabled=", access.authentication_enabled,
-                            "\naccessControlDryRun=", access.dry_run,
-                            "\nauthorizationEnabled=", access.authorization_enabled,
-                            "\nauthenticationWhitelist=", access.authentication_whitelist,
-                            "\nauthorizationWhitelist=", access.authorization_whitelist, "\n");
+  std::string more = StrCat(
+      "authenticationEnabled=", access.authentication_enabled, "\naccessControlDryRun=", access.dry_run,
+      "\nauthorizationEnabled=", access.authorization_enabled,
+      "\nauthenticationWhitelist=", access.authentication_whitelist,
+      "\nauthorizationWhitelist=", access.authorization_whitelist, "\n", net::RenderPlaintextClients(access));
   for (const auto& [key, value] : deps_.retention.Overridden())
     more += RenderSetting(StrCat(key, proto::kConfiguredSuffix), value);
   ReplyHeader(

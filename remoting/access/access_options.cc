@@ -3,6 +3,7 @@
 
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/base/strings.h"
 #include "remoting/access/secrets_report.h"
@@ -126,7 +127,9 @@ Status ParseAddressLists(AccessOptions& options) {
         ParseAddressList("proxyProtocolAddresses", options.proxy_protocol_addresses,
                          options.proxy_protocol_senders),
         ParseAddressList("grpcProxyProtocolAddresses", options.grpc_proxy_protocol_addresses,
-                         options.grpc_proxy_protocol_senders)}) {
+                         options.grpc_proxy_protocol_senders),
+        ParseAddressList(kPlaintextClientsKey, options.plaintext_client_addresses,
+                         options.plaintext_clients)}) {
     if (!status.ok()) return status;
   }
   for (const std::string_view name : Split(options.trusted_server_names, ',')) {
@@ -152,6 +155,15 @@ Status CheckAccessCombination(const AccessOptions& options, const TlsServerSetti
   }
   if (options.certificate_authentication && !options.authentication_enabled)
     return InvalidAccessOption("certificateAuthenticationEnabled", "needs authenticationEnabled=true");
+  if (!options.plaintext_clients.empty() && tls.mode != TlsMode::kEnforcing) {
+    return InvalidAccessOption(
+        kPlaintextClientsKey,
+        "needs tls.server.mode=enforcing; the other modes accept plaintext from every address");
+  }
+  if (!options.plaintext_clients.empty() && !options.authentication_enabled) {
+    return InvalidAccessOption(kPlaintextClientsKey,
+                               "needs authenticationEnabled=true, or these addresses would have full access");
+  }
   if (options.authorization_enabled && !options.authentication_enabled) {
     return InvalidAccessOption("authorizationEnabled",
                                "needs authenticationEnabled=true, or anyone could claim to be any user");
@@ -169,47 +181,61 @@ Status CheckAccessCombination(const AccessOptions& options, const TlsServerSetti
   return {};
 }
 
-}  // namespace
-
-const OptionTable<AccessOptions>& AccessOptionTable() {
+std::vector<OptionOf<AccessOptions>> UserOptions() {
   using A = AccessOptions;
-  static const OptionTable<A> table(
-      {BoolOption<&A::authentication_enabled>(
-           "authenticationEnabled", Reload::kNo,
-           "Whether every request must be signed by a user. Needs clusterKeyFile."),
-       BoolOption<&A::authorization_enabled>(
-           "authorizationEnabled", Reload::kNo,
-           "Whether a user needs an ACL entry for each topic and group. Needs authenticationEnabled."),
-       BoolOption<&A::dry_run>("accessControlDryRun", Reload::kNo,
-                               "Whether to serve the requests that access control would deny, and only write "
-                               "them to the audit log. Managing users still needs a super user."),
-       BoolOption<&A::certificate_authentication>(
-           "certificateAuthenticationEnabled", Reload::kNo,
-           "Whether an unsigned request is attributed to the user whose name is the common name of the "
-           "connection's client certificate. Needs tls.server.authClient."),
-       TextOption<&A::cluster_key_file>(
-           "clusterKeyFile", Reload::kNo,
-           "File with at least 32 random characters, the same on all servers. The key encrypts the users' "
-           "passwords and authenticates the servers to each other. The file is reloaded when it changes."),
-       SecretOption<&A::initial_user_json>(
-           "initAuthenticationUser",
-           R"(The first super user, as {"username":"...","password":"..."}. A stored user overrides it. )"
-           "With controllers, it counts only when the cluster first starts with a cluster key."),
-       SecretOption<&A::recovery_user_json>(
-           "recoveryUser",
-           R"(A super user for emergencies, as {"username":"...","password":"..."}, that is never stored.)"),
-       SecretOption<&A::inner_credentials_json>(
-           "innerClientAuthenticationCredentials",
-           R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this server's own requests )"
-           "in addition to the cluster key. Needed only in a cluster with Apache's brokers."),
-       TextOption<&A::authentication_whitelist>(
-           "authenticationWhitelist", Reload::kNo,
-           "Request codes, separated by commas, that need no signature. With authorizationEnabled, a code "
-           "must also be in authorizationWhitelist."),
-       TextOption<&A::authorization_whitelist>(
-           "authorizationWhitelist", Reload::kNo,
-           "Request codes, separated by commas, that every user may send without an ACL entry."),
-       TextOption<&A::trusted_server_addresses>(
+  return {
+      BoolOption<&A::authentication_enabled>(
+          "authenticationEnabled", Reload::kNo,
+          "Whether every request must be signed by a user. Needs clusterKeyFile."),
+      BoolOption<&A::authorization_enabled>(
+          "authorizationEnabled", Reload::kNo,
+          "Whether a user needs an ACL entry for each topic and group. Needs authenticationEnabled."),
+      BoolOption<&A::dry_run>("accessControlDryRun", Reload::kNo,
+                              "Whether to serve the requests that access control would deny, and only write "
+                              "them to the audit log. Managing users still needs a super user."),
+      BoolOption<&A::certificate_authentication>(
+          "certificateAuthenticationEnabled", Reload::kNo,
+          "Whether an unsigned request is attributed to the user whose name is the common name of the "
+          "connection's client certificate. Needs tls.server.authClient."),
+      TextOption<&A::cluster_key_file>(
+          "clusterKeyFile", Reload::kNo,
+          "File with at least 32 random characters, the same on all servers. The key encrypts the users' "
+          "passwords and authenticates the servers to each other. The file is reloaded when it changes."),
+      SecretOption<&A::initial_user_json>(
+          "initAuthenticationUser",
+          R"(The first super user, as {"username":"...","password":"..."}. A stored user overrides it. )"
+          "With controllers, it counts only when the cluster first starts with a cluster key."),
+      SecretOption<&A::recovery_user_json>(
+          "recoveryUser",
+          R"(A super user for emergencies, as {"username":"...","password":"..."}, that is never stored.)"),
+      SecretOption<&A::inner_credentials_json>(
+          "innerClientAuthenticationCredentials",
+          R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this server's own requests )"
+          "in addition to the cluster key. Needed only in a cluster with Apache's brokers."),
+      TextOption<&A::authentication_whitelist>(
+          "authenticationWhitelist", Reload::kNo,
+          "Request codes, separated by commas, that need no signature. With authorizationEnabled, a code "
+          "must also be in authorizationWhitelist."),
+      TextOption<&A::authorization_whitelist>(
+          "authorizationWhitelist", Reload::kNo,
+          "Request codes, separated by commas, that every user may send without an ACL entry."),
+      BoolOption<&A::expose_passwords>(
+          "exposePasswordsToSuperUsers", Reload::kNo,
+          "Whether a broker's getUser and listUser responses include passwords, which "
+          "Apache's proxy and dashboard need."),
+      TextOption<&A::audit_log_file>(
+          "auditLogFile", Reload::kNo,
+          "File for the audit log. If empty, a server with clusterKeyFile writes audit.jsonl: a broker in "
+          "storePathRootDir/audit, a NameServer next to kvConfigPath, and mqcontroller in its data "
+          "directory.")};
+}
+
+// Appends the options that admit a peer by its address or certificate.
+std::vector<OptionOf<AccessOptions>> WithPeerOptions(std::vector<OptionOf<AccessOptions>> rows) {
+  using A = AccessOptions;
+  rows.insert(
+      rows.end(),
+      {TextOption<&A::trusted_server_addresses>(
            "trustedServerAddresses", Reload::kNo,
            "IP addresses and CIDR ranges, separated by commas, of servers that cannot use the cluster key, "
            "such as Apache's. They may replicate, announce a role change, and send any request to a "
@@ -225,20 +251,23 @@ const OptionTable<AccessOptions>& AccessOptionTable() {
        TextOption<&A::grpc_proxy_protocol_addresses>(
            "grpcProxyProtocolAddresses", Reload::kNo,
            "Like proxyProtocolAddresses, for a broker's gRPC port."),
+       TextOption<&A::plaintext_client_addresses>(
+           kPlaintextClientsKey, Reload::kNo,
+           "IP addresses and CIDR ranges, separated by commas, of remoting clients that may connect to a "
+           "broker or NameServer without TLS although tls.server.mode=enforcing. They must sign as normal "
+           "users. Needs authenticationEnabled."),
        TextOption<&A::metrics_allowed_addresses>(
            "metricsAllowedAddresses", Reload::kNo,
            "IP addresses and CIDR ranges that may read the metrics, separated by commas. If empty: loopback "
-           "with authenticationEnabled, otherwise every address."),
-       BoolOption<&A::expose_passwords>(
-           "exposePasswordsToSuperUsers", Reload::kNo,
-           "Whether a broker's getUser and listUser responses include passwords, which "
-           "Apache's proxy and dashboard need."),
-       TextOption<&A::audit_log_file>(
-           "auditLogFile", Reload::kNo,
-           "File for the audit log. If empty, a server with clusterKeyFile writes audit.jsonl: a broker in "
-           "storePathRootDir/audit, a NameServer next to kvConfigPath, and mqcontroller in its data "
-           "directory.")},
-      kIgnoredAccessKeys, kRejectedAccessKeys);
+           "with authenticationEnabled, otherwise every address.")});
+  return rows;
+}
+
+}  // namespace
+
+const OptionTable<AccessOptions>& AccessOptionTable() {
+  static const OptionTable<AccessOptions> table(WithPeerOptions(UserOptions()), kIgnoredAccessKeys,
+                                                kRejectedAccessKeys);
   return table;
 }
 
@@ -262,6 +291,12 @@ Status ResolveAccessOptions(FileSystem& files, const TlsServerSettings& tls, Acc
   return CheckAccessCombination(options, tls);
 }
 
+RpcServerOptions ClientPortOptions(const AccessOptions& options) {
+  return {.plaintext_clients = options.plaintext_clients,
+          .unauthenticated_peers = options.unauthenticated_peers,
+          .proxy_protocol_senders = options.proxy_protocol_senders};
+}
+
 void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_view bind_address) {
   if (options.enforced() || IsLoopback(bind_address)) return;
   log.Warn(
@@ -273,6 +308,11 @@ void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_
 std::string RenderAccessMode(const AccessOptions& options) {
   return StrCat("authenticationEnabled=", options.authentication_enabled ? "true" : "false",
                 "\naccessControlDryRun=", options.dry_run ? "true" : "false", "\n");
+}
+
+std::string RenderPlaintextClients(const AccessOptions& options) {
+  if (options.plaintext_clients.empty()) return "";
+  return RenderSetting(kPlaintextClientsKey, Join(options.plaintext_clients.entries(), ","));
 }
 
 RequestSigner ServerSignerOf(const AccessOptions& options) {

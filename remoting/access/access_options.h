@@ -51,6 +51,7 @@ struct AccessOptions {
   std::string trusted_server_names{};
   std::string proxy_protocol_addresses{};
   std::string grpc_proxy_protocol_addresses{};
+  std::string plaintext_client_addresses{};
   std::string metrics_allowed_addresses{};
   std::string audit_log_file{};
 
@@ -64,6 +65,7 @@ struct AccessOptions {
   AddressList trusted_servers{};
   AddressList proxy_protocol_senders{};
   AddressList grpc_proxy_protocol_senders{};
+  AddressList plaintext_clients{};
   std::set<std::string, std::less<>> trusted_certificates{};
   std::optional<AddressList> metrics_clients{};  // nullopt admits every address.
 
@@ -79,11 +81,19 @@ const OptionTable<AccessOptions>& AccessOptionTable();
 // or unusable. Errors name the key and the remedy, and never quote a secret. Blocks.
 Status ResolveAccessOptions(FileSystem& files, const TlsServerSettings& tls, AccessOptions& options);
 
+// What the resolved `options` contribute to the server of a broker's or NameServer's clients.
+RpcServerOptions ClientPortOptions(const AccessOptions& options);
+
 // Warns if a server that listens beyond loopback does not enforce access control.
 void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_view bind_address);
 
 // The lines of a configuration response that tell `mqadmin doctor` whether access control is enforced.
 std::string RenderAccessMode(const AccessOptions& options);
+
+// The line of a broker's or NameServer's configuration response that lists the plaintext clients. Empty if
+// there are none.
+inline constexpr std::string_view kPlaintextClientsKey = "plaintextClientAddresses";
+std::string RenderPlaintextClients(const AccessOptions& options);
 
 // Signs a server's requests to other servers with the cluster key, and with the inner credentials, which
 // Apache's brokers can verify. Null if there is neither.

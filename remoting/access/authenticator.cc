@@ -33,6 +33,14 @@ Status Authenticator::WrongCredentials() {
   return NotAuthenticated("check signature failed. The user or the password is wrong.");
 }
 
+Status Authenticator::NeedsTls(std::string_view user) {
+  if (user == kServerAccessKey)
+    return NotAuthenticated(
+        "the cluster key needs TLS. Set tls.server.mode=enforcing on the sending server.");
+  return NotAuthenticated(
+      StrCat("User:", user, " is a super user and needs TLS. Connect with TLS, or as a normal user."));
+}
+
 Authenticator::Claim Authenticator::ClaimOf(const ServerRequest& request) {
   // The C++ client sends an empty access key if it has no credentials.
   return {*request.peer(), request.command().Ext(kAccessKeyField).value_or(""), &request.command()};

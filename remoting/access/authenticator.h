@@ -49,6 +49,9 @@ class Authenticator final {
 
   // One error covers an unknown user and a wrong password, so that it does not reveal which users exist.
   static Status WrongCredentials();
+  // For a super user or the cluster key on a connection that is exempt from TLS. Return it only after Verify
+  // has succeeded, so that it does not reveal who is a super user.
+  static Status NeedsTls(std::string_view user);
 
  private:
   const AccessOptions& options_;

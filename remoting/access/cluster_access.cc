@@ -124,7 +124,7 @@ std::optional<Response> ClusterAccess::Check(const TargetOf& target_of, const Re
   const proto::CommandView& command = request.command();
   const bool exempt = !options_.RequiresSignature(kind.code) ||
                       options_.IsTrustedServer(peer.remote(), peer.certificate_name());
-  if (exempt && !ConcernsUsers(kind, command)) {
+  if (exempt && !ConcernsUsers(kind, command) && !peer.exempt_from_tls()) {
     principal = nullptr;
   } else if (const Status admitted = Admit(target_of, kind, request, principal); !admitted.ok()) {
     return ErrorResponse(proto::ResponseCode::kNoPermission, std::string(admitted.text()));
@@ -219,6 +219,7 @@ Result<ClusterAccess::Accounts> ClusterAccess::Authenticate(const Authenticator:
   const bool proven = previous != nullptr && previous->user() == name;
   if (name.empty() || name == kServerAccessKey) {
     if (Status verified = authenticator_.Verify(claim, {}, proven); !verified.ok()) return verified;
+    if (claim.peer.exempt_from_tls()) return Authenticator::NeedsTls(name);
     return Accounts();
   }
   Accounts accounts = FindAccounts(name);
@@ -240,6 +241,7 @@ Result<ClusterAccess::Accounts> ClusterAccess::Authenticate(const Authenticator:
     return Status(verified.code(), StrCat(verified.text(), HintFor(accounts)));
   if (!enabled) return Status(StatusCode::kPermissionDenied, StrCat("User:", name, " is disabled."));
   if (super_user) options_.plaintext_signers->Record(env_, name, claim.peer);
+  if (super_user && claim.peer.exempt_from_tls()) return Authenticator::NeedsTls(name);
   return accounts;
 }
 
@@ -272,7 +274,8 @@ bool ClusterAccess::Allows(const User& user, const RequestKind& kind, const Reso
 
 Status ClusterAccess::Deny(const RequestKind& kind, const ServerRequest& request, AuditLog::Kind audited_as,
                            AuditEvent event) {
-  const bool enforced = !options_.dry_run || ConcernsUsers(kind, request.command());
+  const bool enforced = !options_.dry_run || ConcernsUsers(kind, request.command()) ||
+                        (audited_as == AuditLog::Kind::kAnonymous && request.peer()->exempt_from_tls());
   event.user = Printable(authenticator_.ClaimedUser(Authenticator::ClaimOf(request)));
   event.address = request.peer()->remote_host().IpText();
   event.code = kind.code;

@@ -33,6 +33,8 @@ struct RequestTarget {
 // The access control of a NameServer or controller (decisions 0131 and 0162). Anyone may send a request of
 // Scope::kPublic, and servers and the recovery account may send all. With controllers, a cluster's users have
 // rights on that cluster. Without them, the super users that the options name may do everything.
+// On a connection that is exempt from TLS, every request that is not public needs a normal user's signature,
+// whatever the dry run, the whitelists and the trusted addresses allow.
 //
 // Threads: any. It must outlive all requests. Destroy it after the disk executor has stopped.
 class ClusterAccess final {

@@ -64,7 +64,7 @@ void PlaintextSigners::Record(Env& env, std::string_view user, const Peer& peer)
   }
   env.log().Warn(
       "a super user has signed a request without TLS, so anyone who saw it can act as that user; "
-      "set tls.server.mode=enforcing and change the password",
+      "use TLS for super users (tls.server.mode=enforcing) and change the password",
       {{"user", user}, {"peer", peer.remote().host}});
 }
 

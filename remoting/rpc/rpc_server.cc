@@ -69,13 +69,13 @@ class RemotingServer final : public RpcServer {
       return {StatusCode::kInvalidArgument, "the server has no address to listen on"};
     for (const auto& shard : core_->shards) ScheduleTick(core_, *shard);
     for (const Endpoint& endpoint : core_->options.listen) {
-      if (Status status = ListenOn(endpoint); !status.ok()) {
+      if (Status status = ListenOn(endpoint, {.client_port = true}); !status.ok()) {
         listeners_.clear();
         return status;
       }
     }
     for (const Endpoint& endpoint : core_->options.listen_if_free) {
-      const Status status = ListenOn(endpoint);
+      const Status status = ListenOn(endpoint, {});
       if (!status.ok())
         core_->env.log().Warn("cannot listen on an optional port", {{"server", core_->options.name},
                                                                     {"endpoint", endpoint.ToString()},
@@ -86,7 +86,9 @@ class RemotingServer final : public RpcServer {
   Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, ProtocolFactory protocol,
                                            AddressList proxy_protocol_senders) override {
     ORBITMQ_CHECK(started_, "other protocols must listen after Start");
-    auto listener = NewListener(at, std::move(protocol), std::move(proxy_protocol_senders));
+    auto listener =
+        NewListener(at, {.protocol = std::make_shared<const ProtocolFactory>(std::move(protocol))},
+                    std::move(proxy_protocol_senders));
     if (!listener.ok()) return listener;
     return std::unique_ptr<Listener>(std::make_unique<ProtocolListener>(*std::move(listener), core_));
   }
@@ -155,10 +157,9 @@ class RemotingServer final : public RpcServer {
          with_core([](ServerCore& core) { return core.UsageByUser(&ServerConnection::backlog_bytes); })});
   }
 
-  Result<std::unique_ptr<Listener>> NewListener(const Endpoint& endpoint, ProtocolFactory protocol,
+  Result<std::unique_ptr<Listener>> NewListener(const Endpoint& endpoint,
+                                                const ServerConnection::Origin& origin,
                                                 AddressList balancers) {
-    ServerConnection::Origin origin;
-    if (protocol) origin.protocol = std::make_shared<const ProtocolFactory>(std::move(protocol));
     auto on_accept = std::make_shared<UniqueFunction<void(std::unique_ptr<Connection>)>>(
         [core = core_, origin, balancers = std::move(balancers)](std::unique_ptr<Connection> connection) {
           for (const auto& shard : core->shards) {
@@ -189,8 +190,8 @@ class RemotingServer final : public RpcServer {
     shard.awaiting_proxy_header[id] = std::move(proxied);
   }
 
-  Status ListenOn(const Endpoint& endpoint) {
-    auto listener = NewListener(endpoint, nullptr, core_->options.proxy_protocol_senders);
+  Status ListenOn(const Endpoint& endpoint, const ServerConnection::Origin& origin) {
+    auto listener = NewListener(endpoint, origin, core_->options.proxy_protocol_senders);
     if (!listener.ok()) return listener.status();
     SharedLimit& connections = (*core_->limits)[Limit::kConnections];
     connections.set_capacity(std::min(connections.capacity(), (*listener)->connections_max()));

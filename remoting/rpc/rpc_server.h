@@ -44,6 +44,8 @@ class Peer {
   virtual std::string_view certificate_name() const { return {}; }
   // Whether the connection has no TLS although it comes from another machine.
   virtual bool exposed() const { return false; }
+  // Whether the connection has no TLS although the server enforces it (RpcServerOptions::plaintext_clients).
+  virtual bool exempt_from_tls() const { return false; }
   // LocalClientOptions::user of an in-process connection, or empty.
   virtual std::string_view verified_user() const { return {}; }
   // The first user who has authenticated on the connection, or empty. It holds what the connection itself
@@ -144,6 +146,9 @@ struct RpcServerOptions {
   std::vector<Endpoint> listen_if_free = {};
   TlsMode tls_mode = TlsMode::kPermissive;  // Without a context kPermissive is the same as kDisabled.
   std::shared_ptr<TlsContext> tls = {};     // Null = no TLS.
+  // The peers that may use plaintext on the ports of `listen` in spite of kEnforcing. A PROXY header's
+  // address counts instead of the balancer's. `check` must restrict them; see Peer::exempt_from_tls.
+  AddressList plaintext_clients = {};
   Duration idle_timeout = std::chrono::seconds(120);
   // Limit on one connection's in-flight requests and responses. Above it, the server pauses reading from that
   // connection.

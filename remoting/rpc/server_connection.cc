@@ -29,6 +29,13 @@ HostAddress HostOf(const Endpoint& endpoint) {
   return host.ok() ? *host : HostAddress{};
 }
 
+// What a server accepts from one peer on one port.
+TlsMode TlsModeFor(const ServerCore& core, const ServerConnection::Origin& origin, const Endpoint& remote) {
+  const bool exempt = core.tls_mode() == TlsMode::kEnforcing && origin.client_port &&
+                      core.options.plaintext_clients.Contains(remote);
+  return exempt ? TlsMode::kPermissive : core.tls_mode();
+}
+
 // Enough for a few send responses. The memory is freed once they are sent.
 constexpr size_t kOutboxBytes = 4096;
 
@@ -76,10 +83,11 @@ void ServerConnection::Accept(const std::shared_ptr<ServerCore>& core, ServerSha
   core->connection_count.fetch_add(1, std::memory_order_relaxed);
   GuardedConnection* guard = nullptr;
   if (!origin.in_process) {
-    auto guarded = core->Guard(std::move(connection));
+    const TlsMode tls_mode = TlsModeFor(*core, origin, connection->remote());
+    auto guarded = core->Guard(std::move(connection), tls_mode);
     guard = guarded.get();
     connection = std::move(guarded);
-    if (core->tls_mode() != TlsMode::kDisabled) connection = NewConnectionRouter(std::move(connection));
+    if (tls_mode != TlsMode::kDisabled) connection = NewConnectionRouter(std::move(connection));
   }
   auto accepted = std::make_shared<ServerConnection>(core, shard, std::move(connection), std::move(origin));
   accepted->guard_ = guard;
@@ -127,10 +135,11 @@ ServerConnection::SniffResult ServerConnection::SniffFirstBytes(std::string_view
     connection_->Start(this);
     return SniffResult::kRedirected;
   }
-  if (core_->tls_mode() == TlsMode::kEnforcing) {
+  if (TlsModeFor(*core_, origin_, remote_) == TlsMode::kEnforcing) {
     Drop(Status(StatusCode::kPermissionDenied, "the peer uses plaintext, but this server requires TLS"));
     return SniffResult::kRejected;
   }
+  identity_.exempt_from_tls = core_->tls_mode() == TlsMode::kEnforcing;
   return SniffResult::kPlain;
 }
 

@@ -33,6 +33,7 @@ class ServerConnection final : public Peer,
     std::string user{};       // LocalClientOptions::user.
     std::string name{};       // LocalClientOptions::name.
     std::shared_ptr<const ProtocolFactory> protocol{};  // Null for remoting.
+    bool client_port = false;  // One of RpcServerOptions::listen, to which plaintext_clients applies.
   };
   static void Accept(const std::shared_ptr<ServerCore>& core, ServerShard& shard,
                      std::unique_ptr<Connection> connection, Origin origin);
@@ -51,6 +52,7 @@ class ServerConnection final : public Peer,
   bool exposed() const override {
     return !origin_.in_process && !identity_.encrypted && !IsWithinHost(local_, remote_);
   }
+  bool exempt_from_tls() const override { return identity_.exempt_from_tls; }
   std::string_view verified_user() const override { return origin_.user; }
   std::string_view user() const override {
     return identity_.has_user.load(std::memory_order_acquire) ? identity_.user : std::string_view();
@@ -149,6 +151,7 @@ class ServerConnection final : public Peer,
     bool authenticated = false;      // Changes only between frames.
     std::string certificate_name{};  // Set before the first request.
     bool encrypted = false;          // Likewise.
+    bool exempt_from_tls = false;    // Likewise.
     PrincipalRef principal{};        // Of the last request.
     std::string user{};              // Constant once has_user is set.
     std::atomic<bool> has_user{false};

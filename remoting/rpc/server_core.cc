@@ -56,15 +56,16 @@ void ServerCore::LogRejection(const Endpoint& remote, const Status& why) {
                  {{"server", options.name}, {"peer", remote.ToString()}, {"reason", why.text()}});
 }
 
-std::unique_ptr<GuardedConnection> ServerCore::Guard(std::unique_ptr<Connection> accepted) const {
+std::unique_ptr<GuardedConnection> ServerCore::Guard(std::unique_ptr<Connection> accepted,
+                                                     TlsMode mode) const {
   // Beyond a few, unauthenticated peers leave at least as many connections free as they hold.
   constexpr int64_t kFew = 64;
   const SharedLimit& connections = (*limits)[Limit::kConnections];
   GuardedConnection::Options guard{
       .peers = unauthenticated_peers,
       .connections_max = static_cast<size_t>(std::max(connections.capacity() - connections.reserved(), kFew)),
-      .accepts_tls = tls_mode() != TlsMode::kDisabled,
-      .requires_tls = tls_mode() == TlsMode::kEnforcing};
+      .accepts_tls = mode != TlsMode::kDisabled,
+      .requires_tls = mode == TlsMode::kEnforcing};
   return std::make_unique<GuardedConnection>(env.clock(), std::move(guard), std::move(accepted));
 }
 

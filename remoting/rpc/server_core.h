@@ -70,8 +70,9 @@ struct ServerCore final {
   // Counts a connection against Limit::kConnections, or logs why it is rejected.
   std::optional<SharedLimit::Reservation> AdmitConnection(const Endpoint& remote);
   void LogRejection(const Endpoint& remote, const Status& why);
-  // Wraps a connection that has just been accepted and counted against Limit::kConnections.
-  std::unique_ptr<GuardedConnection> Guard(std::unique_ptr<Connection> accepted) const;
+  // Wraps a connection that has just been accepted and counted against Limit::kConnections. `mode` is the one
+  // that applies to its peer.
+  std::unique_ptr<GuardedConnection> Guard(std::unique_ptr<Connection> accepted, TlsMode mode) const;
   size_t CapacityOf(Limit limit) const { return static_cast<size_t>((*limits)[limit].capacity()); }
   // The connections for which `bytes` is not zero, by address.
   LimitUsage UsageByPeer(size_t (ServerConnection::*bytes)() const);

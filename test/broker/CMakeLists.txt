@@ -106,6 +106,7 @@ orbitmq_test(NAME access_test
     access/console_admin_test.cc
     access/key_rotation_test.cc
     admin/lite_admin_test.cc
+    access/plaintext_clients_test.cc
     access/shared_users_test.cc
     access/stranger_test.cc
     access/user_admin_test.cc

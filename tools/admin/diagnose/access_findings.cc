@@ -31,7 +31,9 @@ void ExamineExposure(const std::string& where, std::map<std::string, std::string
          StrCat(
              "the super user ", Printable(signer, 256),
              " has signed a request without TLS in the last hour, so anyone who saw it can act as that user"),
-         "set tls.server.mode=enforcing (mqadmin initSecurity), and then change the password"});
+         config.contains(std::string(net::kPlaintextClientsKey))
+             ? "give that client TLS or a normal user, and then change the password"
+             : "set tls.server.mode=enforcing (mqadmin initSecurity), and then change the password"});
   }
   if (config.contains(std::string(net::kNoRecoveryUserKey))) {
     findings.push_back({Severity::kWarning, where,
@@ -50,6 +52,27 @@ void ExamineExposure(const std::string& where, std::map<std::string, std::string
         {Severity::kWarning, where,
          StrCat(listens, " with access control in dry-run mode, so it only logs what it would deny"),
          "once the audit log shows no more 'would deny', restart it without accessControlDryRun"});
+  }
+}
+
+// One hint for each distinct list, because all servers normally have the same.
+void ExaminePlaintextClients(const ClusterSnapshot& snapshot, std::vector<Finding>& findings) {
+  std::map<std::string, std::vector<std::string>> servers_by_list;
+  const auto add = [&](const std::string& where, const std::map<std::string, std::string>& config) {
+    const auto list = config.find(std::string(net::kPlaintextClientsKey));
+    if (list != config.end()) servers_by_list[list->second].push_back(where);
+  };
+  for (const NameServerSnapshot& server : snapshot.name_servers) add(server.address, server.config);
+  for (const BrokerSnapshot& broker : snapshot.brokers) add(LocationOf(broker), broker.config);
+  for (const auto& [list, servers] : servers_by_list) {
+    findings.push_back(
+        {Severity::kHint,
+         servers.size() == 1 ? servers.front()
+                             : StrCat(servers.front(), " and ", servers.size() - 1, " more"),
+         StrCat("accepts clients without TLS from ", Printable(list, 256),
+                ", so anyone who sees their traffic can read their messages and replay their requests"),
+         "keep plaintextClientAddresses to a network that you trust, and grant those clients' users only "
+         "what they need"});
   }
 }
 
@@ -184,6 +207,7 @@ void ExamineAccess(const ClusterSnapshot& snapshot, std::vector<Finding>& findin
     ExamineExposure(address, config, findings);
   for (const BrokerSnapshot& broker : snapshot.brokers)
     ExamineExposure(LocationOf(broker), broker.config, findings);
+  ExaminePlaintextClients(snapshot, findings);
   ExamineTableCopies(snapshot, findings);
   ExamineSeparateUsers(snapshot, findings);
   ExamineSeparateQuotas(snapshot, findings);

@@ -71,6 +71,18 @@ TEST(Doctor, OpenServerBeyondLoopback_IsAWarning) {
                    "logs what it would deny\n"));
 }
 
+TEST(Doctor, PlaintextClients_AreOneHintPerList) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  Configure(snapshot, "plaintextClientAddresses", "10.0.5.0/24", "10.0.6.1");
+  snapshot.name_servers[0].config["plaintextClientAddresses"] = "10.0.5.0/24";
+  constexpr std::string_view kRisk =
+      ", so anyone who sees their traffic can read their messages and replay their requests\n";
+  EXPECT_EQ(FindingsText(snapshot),
+            StrCat("W 10.0.0.9:9876 and 1 more: accepts clients without TLS from 10.0.5.0/24", kRisk,
+                   "W a 10.0.0.2:10911: accepts clients without TLS from 10.0.6.1", kRisk));
+  for (const Finding& finding : ExamineCluster(snapshot)) EXPECT_EQ(finding.severity, Severity::kHint);
+}
+
 TEST(Doctor, OpenServerOnLoopback_HasNoFindings) {
   ClusterSnapshot snapshot = HealthyCluster();
   Configure(snapshot, "bindAddress", "127.0.0.2", "::1");
