@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Keeps the C++ excerpts in the user manual identical to the programs in example/, which the tests run.
+"""Keeps the excerpts in the user manual identical to the programs in example/, which the tests run.
 
 Each `c` or `cpp` block must occur in an example that its page links to. Each example must be linked from some
 page and have at most 80 lines. A page that links to a program in example/grpc must quote all of it, except
-for the opening comment. The last line is `N passed, N failed`.
+for the opening comment. Each `java`, `properties` or `xml` block of a page that links to a file in
+example/spring must occur in a file that it links to. The last line is `N passed, N failed`.
 """
 
 import pathlib
@@ -29,13 +30,13 @@ FIXTURES = [
 ]
 
 
-def find_errors(pages, examples):
-    """Both arguments map a file name to its text."""
+def find_errors(pages, examples, languages="c|cpp"):
+    """Both `pages` and `examples` map a file name to its text."""
     linked = set()
     for page, text in pages.items():
         names = re.findall(r"\(\.\./\.\./example/([^)]+)\)", text)
         linked.update(names)
-        for _, block in re.findall(r"^( *)```c(?:pp)?\n(.*?)^\1```$", text, re.M | re.S):
+        for _, block in re.findall(rf"^( *)```(?:{languages})\n(.*?)^\1```$", text, re.M | re.S):
             lines = textwrap.dedent(block).splitlines()
             pattern = "\n".join(" *" + re.escape(line.strip()) for line in lines)
             excerpt = re.compile(f"^{pattern}$", re.M)
@@ -59,6 +60,14 @@ def find_grpc_errors(pages):
                 yield f"{page.relative_to(PROJECT)}: the program differs from {example.name}"
 
 
+def find_spring_errors(pages):
+    root = PROJECT / "example"
+    sources = [root / "spring/pom.xml", *(root / "spring/src").rglob("*.*")]
+    return find_errors({page: text for page, text in pages.items() if "example/spring/" in text},
+                       {str(path.relative_to(root)): path.read_text("utf-8") for path in sources},
+                       "java|properties|xml")
+
+
 def main():
     report = Report(quiet=True)
     for text, examples, expected in FIXTURES:
@@ -68,6 +77,7 @@ def main():
              for section in SECTIONS for path in (PROJECT / "docs" / section).glob("*.md")}
     examples = {path.name: path.read_text("utf-8") for path in (PROJECT / "example").glob("*.c*")}
     errors = list(find_errors(pages, examples))
+    errors += find_spring_errors(pages)
     errors += find_grpc_errors([PROJECT / "README.md", *(PROJECT / "docs/getting-started").glob("*.md")])
     report.expect("the excerpts match the examples", not errors, "\n".join(errors))
     return report.finish()

@@ -17,6 +17,7 @@ from interop.suite_dedup import dedup
 from interop.suite_filters import filters
 from interop.suite_go_consumers import go_consumers
 from interop.suite_grpc import grpc, grpc_apache, grpc_proxy, proxy
+from interop.suite_integrations import integrations
 from interop.suite_later import later
 from interop.suite_light_queues import light_queues
 from interop.suite_lite import lite, lite_full, lite_proxy, lite_store
@@ -81,6 +82,7 @@ SUITES = {
     'haproxy': haproxy,
     'nginx': nginx,
     'nginx-long': nginx_long,
+    'integrations': integrations,
     'crossed': crossed,
     'replication': replication,
     'cluster': cluster,
@@ -90,7 +92,8 @@ SUITES = {
 }
 
 # These suites are too slow for every commit: they run Apache's proxy or a load balancer, restart Apache's
-# servers many times, or wait for minutes.
+# servers many times, build an application, or wait for minutes.
 MIXED_GROUPS = ('grpc-proxy', 'grpc-apache', 'proxy', 'haproxy', 'nginx', 'nginx-long', 'crossed',
-                'replication', 'cluster', 'switch', 'migration', 'lite-full', 'lite-proxy', 'lite-store')
+                'replication', 'cluster', 'switch', 'migration', 'lite-full', 'lite-proxy', 'lite-store',
+                'integrations')
 STAGES = {'interop': [name for name in SUITES if name not in MIXED_GROUPS], 'mixed-groups': MIXED_GROUPS}
