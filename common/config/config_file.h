@@ -18,7 +18,7 @@ namespace orbitmq {
 // the time of the change, if any. The change is in force for as long as `config` still has that value.
 struct OptionFiles {
   std::string config;   // The file given with -c; empty if there is none.
-  std::string changes;  // In the data directory; used if the server may not write `config`.
+  std::string changes;  // In the data directory; used if the server may not replace `config`.
 };
 
 // Persists the `entries` whose keys are in `tables`. In `config`, their lines are updated or appended and the

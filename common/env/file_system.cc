@@ -76,6 +76,7 @@ Status WriteFileAtomically(FileSystem& files, const std::string& path, std::stri
     // Without this sync, a crash could keep only the second rename, and the old version would be lost.
     if (Status synced = files.SyncDirectory(directory); !synced.ok()) return synced;
   } else if (status.code() != StatusCode::kNotFound) {
+    (void)files.Remove(temp);  // No later write may ever replace it.
     return status;
   }
   if (Status status = files.Rename(temp, path); !status.ok()) return status;

@@ -122,7 +122,9 @@ class FileSystem {
   virtual Result<std::vector<DirEntry>> List(const std::string& directory) = 0;  // Sorted by name.
   virtual Status CreateDirectories(const std::string& directory) = 0;
   virtual Status Remove(const std::string& path) = 0;  // A file or an empty directory; kNotFound if absent.
-  virtual Status Rename(const std::string& from, const std::string& to) = 0;  // Replaces `to` atomically.
+  // Replaces `to` atomically. kPermissionDenied if either is a mount point, such as a file that is mounted
+  // into a container.
+  virtual Status Rename(const std::string& from, const std::string& to) = 0;
   // Whether the permission bits let every user read or write the file. False if that cannot be determined.
   virtual bool IsOpenToOthers(const std::string& /*path*/) { return false; }
   // Gives `to` the permission bits of `from`. Does nothing if `from` does not exist.

@@ -419,6 +419,10 @@ class PosixFileSystem final : public FileSystem {
     if (::renameat(source->directory.get(), source->name.c_str(), target->directory.get(),
                    target->name.c_str()) == 0)
       return Status::Ok();
+    if (errno == EBUSY) {
+      return {StatusCode::kPermissionDenied,
+              StrCat("rename ", from, " to ", to, ": a mount point cannot be renamed or replaced")};
+    }
     return ErrnoStatus(StrCat("rename ", from, " to"), to, errno);
   }
 

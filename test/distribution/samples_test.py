@@ -10,12 +10,18 @@ import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from harness import Sandbox, acked, case, free_ports, replicas, run_cases, until
+from harness import Sandbox, acked, case, free_ports, replicas, run_cases, until, wire
 from scripts_test import TIMEOUT, Site
 
 TOPIC = "samples"
 REPLICAS = ["broker-n0", "broker-n1", "broker-n2"]
 NAMESRVS = ["namesrv-n0", "namesrv-n1", "namesrv-n2"]
+
+
+def mounting(file, target, mode="rw"):
+    """A prefix for a command that sees `file` mounted at `target`."""
+    mount = f"mount --bind -o {mode} '{file}' '{target}'"
+    return ["unshare", "--mount", "sh", "-c", mount + ' && exec "$@"', "sh"]
 
 
 class SampleSite(Site):
@@ -146,7 +152,7 @@ def single_name_server_is_replaced_via_dns(site):
     port = free_ports(1)
     hosts = site.workdir / "hosts"
     # Only processes started with this prefix can resolve the name.
-    resolving = ["unshare", "--mount", "sh", "-c", f"mount --bind '{hosts}' /etc/hosts && exec \"$@\"", "sh"]
+    resolving = mounting(hosts, "/etc/hosts")
 
     def name_server(host):
         server = sandbox.start(sandbox.namesrv_program, "-c", sample / "namesrv.conf", "--set",
@@ -174,6 +180,26 @@ def single_name_server_is_replaced_via_dns(site):
     sandbox.await_route(f"127.0.0.2:{port}", TOPIC)
     assert acked(by_name("send", "first=10", "count=10")) == set(range(10, 20))
     sandbox.receive(f"127.0.0.2:{port}", TOPIC, "all", range(20))
+
+
+@case
+def mounted_configuration_keeps_changes(site):
+    """A file that is mounted by itself, as in a container, cannot be replaced even if it is writable."""
+    for mode in ("rw", "ro"):
+        options = site.workdir / f"{mode}.conf"
+        options.write_text("brokerName=a\nbrokerIP1=127.0.0.1\nbindAddress=127.0.0.1\nlistenPort=0\n")
+        command = [*mounting(options, options, mode), site.sandbox.broker_program, "-c", options,
+                   "--data-dir", site.workdir / mode]
+        broker = site.sandbox.start(*command)
+        with wire.Connection(broker.await_broker(), TIMEOUT) as connection:
+            for change in (b"fileReservedTime=168", b"brokerRole=SLAVE\nbrokerId=1"):
+                reply = until(lambda: (r := connection.call(25, body=change)).code == 0 and r, TIMEOUT,
+                              "the change is accepted")
+                assert not reply.remark, reply
+        assert broker.stop() == 0
+        assert list(site.workdir.glob(f"{mode}.conf*")) == [options]
+        with wire.Connection(site.sandbox.start(*command).await_broker(), TIMEOUT) as connection:
+            assert {b"fileReservedTime=168", b"brokerRole=SLAVE"} <= set(connection.call(26).body.split())
 
 
 if __name__ == "__main__":
