@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <initializer_list>
@@ -123,6 +124,7 @@ struct LoadedConfig {
   BrokerOptions options;
   ConfigReport report;
   std::vector<ConfigEntry> overrides;
+  bool data_directory_is_default = false;
 };
 
 bool IsWildcard(std::string_view host) { return host.empty() || host == "0.0.0.0" || host == "::"; }
@@ -197,13 +199,57 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
                options.namesrv_addr, " (from ", FLAGS_n.empty() ? "namesrvAddr" : "-n", ")"));
   }
   if (!FLAGS_data_dir.empty()) options.store_path_root_dir = FLAGS_data_dir;
-  if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
+  config.data_directory_is_default = options.store_path_root_dir.empty();
+  if (config.data_directory_is_default) options.store_path_root_dir = "./data";
   if (get_phys_pages() > 0) options.machine_memory_bytes = int64_t{get_phys_pages()} * getpagesize();
   const int32_t processors = std::max(1, get_nprocs());
   options.processor_count = std::min(processors, process::CgroupCpuLimit(files).value_or(processors));
   if (options.server_selector_threads == 0)
     options.server_selector_threads = std::min(options.processor_count, 4);
   return config;
+}
+
+std::string AbsolutePathOf(std::string_view path) {
+  char working_directory[PATH_MAX];
+  if (path.starts_with('/') || getcwd(working_directory, sizeof(working_directory)) == nullptr)
+    return std::string(path);
+  if (path.starts_with("./")) path.remove_prefix(2);
+  return StrCat(working_directory, std::string_view(working_directory) == "/" ? "" : "/", path);
+}
+
+// Whether a broker, Apache's or OrbitMQ's, has left a commit log or metadata in `root`.
+bool HoldsStore(FileSystem& files, const std::string& root) {
+  for (const auto part : {store::StoreFile::kCommitLog, store::StoreFile::kConfigDirectory}) {
+    const auto listed = files.List(store::PathOf(root, part));
+    if (listed.ok() && !std::ranges::all_of(*listed, &DirEntry::is_directory)) return true;
+  }
+  return false;
+}
+
+// A broker that looks for its store in the wrong place starts empty, and clients see no error. Adds the
+// location to the report, as a warning if the store is new. Fails if Apache's broker would have opened an
+// existing store with this configuration.
+Status LocateStore(FileSystem& files, LoadedConfig& config) {
+  const std::string& root = config.options.store_path_root_dir;
+  const std::string path = AbsolutePathOf(root);
+  if (HoldsStore(files, root)) {
+    config.report.notes.push_back(StrCat("using the data directory ", path));
+    return {};
+  }
+  if (const char* home = std::getenv("HOME");
+      home != nullptr && config.data_directory_is_default && !FLAGS_standalone) {
+    if (const std::string apache = StrCat(home, "/store"); HoldsStore(files, apache)) {
+      return {StatusCode::kInvalidArgument,
+              StrCat("storePathRootDir is not set, and ", apache,
+                     ", the default of Apache's broker, holds a store. Set storePathRootDir (or --data-dir) "
+                     "to that directory to use the store, or to ",
+                     path, " to create an empty one")};
+    }
+  }
+  config.report.warnings.push_back(
+      StrCat("creating an empty store in the data directory ", path,
+             "; if this broker already has one, stop it and set storePathRootDir to that store's path"));
+  return {};
 }
 
 // Runs before the broker writes to the data directory or binds a port, so that a second broker on the same
@@ -405,6 +451,7 @@ int Run() {
   // Broker::Start checks this too, but only after an embedded NameServer has opened its files.
   const Status supported = store::CheckFormatLevel(*files, config->options.store_path_root_dir);
   if (!supported.ok()) return Fail(supported);
+  if (Status located = LocateStore(*files, *config); !located.ok()) return Fail(located);
   const Status usable = CheckDataDirectory(*files, config->options.store_path_root_dir);
   if (!usable.ok()) return Fail(usable);
   auto log = process::OpenLog(*files, FLAGS_log, FLAGS_log_level);

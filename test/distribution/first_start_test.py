@@ -6,6 +6,7 @@ usage: first_start_test.py DISTRIBUTION_DIR MQNAMESRV MQBROKER MQADMIN MQSTORE [
 """
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -80,6 +81,30 @@ def standalone_broker_is_ready(site):
     site.use_lite_topic()
     site.standalone()
     site.use_lite_topic()
+
+
+@case
+def default_directory(site):
+    """A new store is announced with its absolute path, and does not silently replace Apache's ~/store."""
+    home = site.workdir.resolve()
+    where = {"cwd": home, "env": os.environ | {"HOME": str(home)}}
+    command = (site.bin / "mqbroker", "--set=listenPort=0,bindAddress=127.0.0.1,grpcServerPort=0")
+
+    def expect(pattern, *args):
+        broker = site.sandbox.start(*command, *args, **where)
+        broker.await_broker()
+        broker.terminate()
+        broker.drain()
+        assert re.search(pattern, "\n".join(broker.lines)), broker.lines
+
+    creating = f" W .*creating an empty store in the data directory {re.escape(str(home))}"
+    expect(f"{creating}/store;", "--data-dir=store")
+    result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False, **where)
+    assert result.returncode == 2 and f"is not set, and {home}/store," in result.stderr, result
+    assert not (home / "data").exists()
+    expect(f"{creating}/other;", "--set=storePathRootDir=./other")
+    expect(f"{creating}/data;", "--standalone", "--namesrv-port=0", "--console=off")
+    expect(f"using the data directory {re.escape(str(home))}/data")
 
 
 @case
