@@ -44,6 +44,7 @@ DEFINE_string(set, "",
 DEFINE_bool(strict, false, "treat unknown options as errors instead of warnings");
 DEFINE_bool(standalone, false,
             "also run a NameServer in this process; both listen on loopback unless bindAddress is set");
+DEFINE_bool(enable_proxy, false, "serve gRPC clients, on port 8081 unless grpcServerPort names another");
 DEFINE_int32(namesrv_port, 9876, "NameServer port for --standalone; 0 picks any free port");
 DEFINE_int32(namesrv_external_port, 0,
              "second NameServer port for --standalone, on which clients get externalAddress; 0 means none");
@@ -190,6 +191,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
     options.namesrv_addr = FLAGS_n;
   }
   if (FLAGS_standalone) DefaultStandaloneHost(config);
+  if (FLAGS_enable_proxy && options.grpc_server_port == 0) options.grpc_server_port = kStandardGrpcPort;
   options.config_file = FLAGS_c;
   options.accept_missing = FLAGS_accept_missing;
   options.serves_alone = FLAGS_standalone && options.namesrv_addr.empty();
@@ -475,6 +477,8 @@ int Run() {
 
 int main(int argc, char** argv) {
   constexpr std::string_view kLists[] = {"set"};
+  constexpr std::string_view kNoProxyFile =
+      "this broker serves gRPC clients itself and reads no proxy configuration; grpcServerPort sets the port";
   // Apache's long flag names, and the -d flag of its scripts.
   constexpr orbitmq::process::FlagAlias kAliases[] = {
       {"configFile", "c", ""},
@@ -482,7 +486,8 @@ int main(int argc, char** argv) {
       {"printConfigItem", "p", ""},
       {"printImportantConfig", "m", ""},
       {"d", "data_dir", ""},
-      {"enable_proxy", "", "this broker serves gRPC clients itself; use --set grpcServerPort=8081"},
+      {"pc", "", kNoProxyFile},
+      {"proxyConfigPath", "", kNoProxyFile},
   };
   const auto exit_code = orbitmq::process::ReadFlags(
       {.name = "mqbroker",

@@ -24,8 +24,10 @@ bool IsDockerBridge(std::string_view host, const ProcessIdentity& identity) {
          std::ranges::find(identity.bridge_ips, host) != identity.bridge_ips.end();
 }
 
+// Container engines resolve service names with an underscore.
 bool IsHostNameByte(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.';
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' ||
+         c == '_';
 }
 
 }  // namespace

@@ -14,8 +14,8 @@ namespace orbitmq::broker {
 
 // Checks for brokerIP1 and brokerIP2, the addresses advertised to clients and slaves. Pure functions.
 
-// Accepts an IPv4 or IPv6 literal or a host name (letters, digits, '-', '.', at most 253 bytes). Otherwise
-// returns kInvalidArgument.
+// Accepts an IPv4 or IPv6 literal or a host name (letters, digits, '-', '_', '.', at most 253 bytes).
+// Otherwise returns kInvalidArgument.
 Status CheckAdvertisedHost(std::string_view host);
 
 // The address at which clients and other servers reach a broker that listens on `port`.

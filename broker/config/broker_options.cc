@@ -70,10 +70,12 @@ void AddNetwork(Rows& rows) {
        BoolOption<&B::trace_on>(
            "traceOn", Reload::kYes,
            "Value of the TRACE_ON property that the broker adds to every message and send response."),
-       MillisOption<&B::register_name_server_period>(
-           "registerNameServerPeriod", {1000, 60'000}, Reload::kNo,
-           "Interval between registrations with the NameServers, in milliseconds. The default is 10 s "
-           "(Apache: 30 s) so that a restarted NameServer regains its routes quickly."),
+       ClampedAsInApache(
+           {10'000, 60'000},
+           MillisOption<&B::register_name_server_period>(
+               "registerNameServerPeriod", {1000, 60'000}, Reload::kNo,
+               "Interval between registrations with the NameServers, in milliseconds. The default is 10 s "
+               "(Apache: 30 s) so that a restarted NameServer regains its routes quickly.")),
        MillisOption<&B::register_broker_timeout>(
            "registerBrokerTimeoutMills", {100, 600'000}, Reload::kNo,
            "Timeout of a NameServer registration request, in milliseconds."),
@@ -489,20 +491,22 @@ void AddRetention(Rows& rows) {
        TextOption<&B::delete_when>(
            "deleteWhen", Reload::kYes,
            "Hours of the day during which expired segments are deleted, separated by ';'."),
-       IntOption<&B::disk_max_used_space_ratio>("diskMaxUsedSpaceRatio", {10, 95}, Reload::kYes,
-                                                "Disk usage, in percent, above which expired segments are "
-                                                "deleted without waiting for deleteWhen."),
-       IntOption<&B::disk_space_clean_forcibly_ratio>("diskSpaceCleanForciblyRatio", {10, 100}, Reload::kNo,
-                                                      "Disk usage, in percent, above which the oldest "
-                                                      "segments are deleted even if they have not expired."),
+       ClampedAsInApache({10, 95}, IntOption<&B::disk_max_used_space_ratio>(
+                                       "diskMaxUsedSpaceRatio", {10, 95}, Reload::kYes,
+                                       "Disk usage, in percent, above which expired segments are "
+                                       "deleted without waiting for deleteWhen.")),
+       ClampedAsInApache({30, 85}, IntOption<&B::disk_space_clean_forcibly_ratio>(
+                                       "diskSpaceCleanForciblyRatio", {10, 100}, Reload::kNo,
+                                       "Disk usage, in percent, above which the oldest "
+                                       "segments are deleted even if they have not expired.")),
        BoolOption<&B::clean_file_forcibly_enable>(
            "cleanFileForciblyEnable", Reload::kYes,
            "Whether unexpired segments may be deleted above diskSpaceCleanForciblyRatio. If false, the "
            "broker keeps them and rejects sends when the disk fills up. With --standalone, the default is "
            "false unless that ratio is set."),
-       IntOption<&B::disk_space_warning_level_ratio>(
-           "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
-           "Disk usage, in percent, above which the broker rejects sends."),
+       ClampedAsInApache({35, 90}, IntOption<&B::disk_space_warning_level_ratio>(
+                                       "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
+                                       "Disk usage, in percent, above which the broker rejects sends.")),
        IntOption<&B::disk_ratio_base_bytes>(
            "diskRatioBaseBytes", {0, int64_t{1} << 50}, Reload::kNo,
            "If not 0, the three disk ratios refer only to the last this many bytes of a larger disk, which "

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "common/base/check.h"
@@ -168,7 +169,9 @@ std::string_view DropTrailingBlanks(std::string_view text) {
 // Returns the parsed value, or an error that describes why the text is invalid.
 Result<OptionValue> ParseOption(const OptionSpec& spec, const std::string& text) {
   const auto bad = [&](std::string_view why) {
-    return Status(StatusCode::kInvalidArgument, StrCat('"', Printable(text), "\" ", why));
+    const bool has_comment = text.find('#') != std::string::npos;
+    return Status(StatusCode::kInvalidArgument, StrCat('"', Printable(text), "\" ", why,
+                                                       has_comment ? "; a comment needs its own line" : ""));
   };
   switch (spec.type) {
     case OptionType::kText:
@@ -199,11 +202,40 @@ Result<OptionValue> ParseOption(const OptionSpec& spec, const std::string& text)
   return bad("has an unknown type");
 }
 
+// Returns the value that Apache uses in place of an entry that ParseOption rejects, and adds a warning.
+// Returns nullopt if the entry remains an error.
+std::optional<OptionValue> ValueInApache(const OptionSpec& spec, const ConfigEntry& entry,
+                                         const OptionValue& current, ApplyMode mode, ConfigReport& report) {
+  if (!spec.apache_range) return std::nullopt;
+  const std::string subject = StrCat(entry.origin, ": ", entry.key, ": ", Printable(entry.value));
+  if (const auto number = ParseInt<int64_t>(entry.value)) {
+    const int64_t clamped = std::clamp(*number, spec.apache_range->low, spec.apache_range->high);
+    report.warnings.push_back(StrCat(subject, " is not in range ", spec.low, "..", spec.high, "; using ",
+                                     clamped, ", as Apache does"));
+    return OptionValue(clamped);
+  }
+  // Tutorials copy 0.98 from Apache's JVM properties of the same names, which are fractions.
+  const bool fraction = entry.value.find_first_not_of("0123456789.") == std::string::npos &&
+                        std::ranges::count(entry.value, '.') == 1;
+  if (!fraction || mode == ApplyMode::kReload) return std::nullopt;
+  report.warnings.push_back(StrCat(subject, " is not an integer in range ", spec.low, "..", spec.high,
+                                   "; ignored, as Apache does"));
+  return current;
+}
+
 // An option in one of the bound tables.
 struct Target {
   const OptionSpec* spec = nullptr;
   void* object = nullptr;
 };
+
+Result<OptionValue> ValueOfEntry(const Target& target, const ConfigEntry& entry, ApplyMode mode,
+                                 ConfigReport& report) {
+  Result<OptionValue> parsed = ParseOption(*target.spec, entry.value);
+  if (parsed.ok()) return parsed;
+  auto replacement = ValueInApache(*target.spec, entry, target.spec->get(target.object), mode, report);
+  return replacement ? Result<OptionValue>(*std::move(replacement)) : parsed;
+}
 
 struct KeyIndex {
   std::multimap<std::string_view, Target> targets;
@@ -234,13 +266,40 @@ bool IsProtectiveKey(std::string_view key) {
   return AsciiLower(key).starts_with("tls.") || std::ranges::count(kKeys, key) > 0;
 }
 
+// These must match the files in the data directory, which were written while the misspelt key had no effect.
+bool DescribesStoredFiles(std::string_view key) {
+  constexpr std::string_view kPrefixes[] = {"mappedFileSize", "mapperFileSize", "maxHashSlotNum",
+                                            "maxIndexNum",    "storePath",      "timerPrecisionMs"};
+  return std::ranges::any_of(kPrefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
+}
+
+// Suggests the option `nearest` for an unknown key, and says so if the spelling is not all that must change.
+std::string SpellingHint(const KeyIndex& index, const ConfigEntry& entry, std::string_view nearest) {
+  if (nearest.empty()) return {};
+  // A misspelling of a key without effect must not be taken for a less similar option that has one.
+  std::vector<std::string_view> rivals{nearest};
+  rivals.insert(rivals.end(), index.ignored.begin(), index.ignored.end());
+  for (const auto& [key, rejected] : index.rejected) rivals.push_back(key);
+  if (const std::string_view rival = NearestName(entry.key, rivals); rival != nearest)
+    return StrCat("; it resembles ", rival, ", which OrbitMQ does not support");
+  if (DescribesStoredFiles(nearest)) {
+    return StrCat("; it resembles ", nearest,
+                  ", which must match the existing store: delete the line, unless the store is new");
+  }
+  // The hint omits the value, which may be a secret.
+  const OptionSpec& spec = *index.targets.find(nearest)->second.spec;
+  if (!ParseOption(spec, entry.value).ok())
+    return StrCat("; it resembles ", nearest, ", for which this value is not valid");
+  return StrCat("; did you mean ", nearest, "?");
+}
+
 void ReportUnknownKey(const KeyIndex& index, const ConfigEntry& entry, ApplyMode mode, ConfigReport& report) {
   const std::string_view nearest = NearestName(entry.key, index.names);
   const bool fatal =
       mode == ApplyMode::kStrictStart || IsProtectiveKey(entry.key) || IsProtectiveKey(nearest);
   std::string text =
       StrCat(entry.origin, ": ", Printable(entry.key), ": unknown key", fatal ? "" : ", ignored");
-  if (!nearest.empty()) StrAppend(text, "; did you mean ", nearest, "?");
+  text += SpellingHint(index, entry, nearest);
   (fatal ? report.errors : report.warnings).push_back(std::move(text));
   report.warning_reason = Reason::kUnknownConfigKey;
 }
@@ -374,12 +433,12 @@ ConfigReport ApplyConfig(std::span<const OptionBinding> bindings, std::span<cons
       earlier->second = &entry;
     }
     for (auto it = first; it != last; ++it) {
-      auto value = ParseOption(*it->second.spec, entry.value);
-      if (!value) {
+      auto value = ValueOfEntry(it->second, entry, mode, report);
+      if (value) {
+        pending.insert_or_assign(it->second.spec, PendingSet{it->second, *std::move(value)});
+      } else {
         report.errors.push_back(StrCat(entry.origin, ": ", entry.key, ": ", value.status().text()));
-        continue;
       }
-      pending.insert_or_assign(it->second.spec, PendingSet{it->second, *std::move(value)});
     }
   }
   for (const OptionBinding& binding : bindings) {

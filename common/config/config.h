@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <limits>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -45,6 +46,11 @@ enum class Reload : uint8_t { kNo /* read at start only */, kYes /* may change w
 // A kChoice option holds the index of the selected choice.
 using OptionValue = std::variant<bool, int64_t, std::string>;
 
+struct IntRange {
+  int64_t low = std::numeric_limits<int64_t>::min();
+  int64_t high = std::numeric_limits<int64_t>::max();
+};
+
 // One row of a table, built by the functions below.
 struct OptionSpec {
   std::string_view name;
@@ -54,6 +60,7 @@ struct OptionSpec {
   std::string_view doc;  // One sentence, with the unit if there is one.
   int64_t low = std::numeric_limits<int64_t>::min();
   int64_t high = std::numeric_limits<int64_t>::max();
+  std::optional<IntRange> apache_range;  // See ClampedAsInApache.
   std::span<const std::string_view> choices;
   OptionValue (*get)(const void* object) = nullptr;
   void (*set)(void* object, OptionValue value) = nullptr;
@@ -117,11 +124,6 @@ OptionOf<StructOf<kMember>> Make(std::string_view name, OptionType type, Reload 
 }
 }  // namespace config_internal
 
-struct IntRange {
-  int64_t low = std::numeric_limits<int64_t>::min();
-  int64_t high = std::numeric_limits<int64_t>::max();
-};
-
 // A bool: "true" or "false", case-insensitive.
 template <auto kMember>
 auto BoolOption(std::string_view name, Reload reload, std::string_view doc) {
@@ -147,6 +149,14 @@ auto MillisOption(std::string_view name, IntRange range, Reload reload, std::str
   auto option = config_internal::Make<kMember>(name, OptionType::kMillis, reload, doc);
   option.spec.low = range.low;
   option.spec.high = range.high;
+  return option;
+}
+// For a number that Apache clamps to `apache_range`, which must lie within the option's range. A value
+// outside the option's range is not an error: it gets a warning, and the effect that it has in Apache. The
+// same holds at startup for a decimal fraction, which Apache ignores.
+template <class S>
+OptionOf<S> ClampedAsInApache(IntRange apache_range, OptionOf<S> option) {
+  option.spec.apache_range = apache_range;
   return option;
 }
 template <auto kMember>
@@ -233,7 +243,7 @@ Result<ConfigEntry> ParseSetting(std::string_view text, std::string_view origin)
 
 struct ConfigReport {
   std::vector<std::string> errors;        // "broker.conf:12: listenPort: 70000 not in range 0..65535"
-  std::vector<std::string> warnings;      // Unknown keys (with a suggestion) and duplicate keys.
+  std::vector<std::string> warnings;      // Unknown keys (with a suggestion), duplicate keys, clamped values.
   std::vector<std::string> notes;         // Apache keys that OrbitMQ ignores.
   std::vector<std::string> changed;       // Names of the options whose value changed.
   Reason warning_reason = Reason::kNone;  // kUnknownConfigKey if any key was unknown.

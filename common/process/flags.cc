@@ -70,8 +70,12 @@ Status ReadAll(const Program& program, int argc, char** argv) {
   for (int i = 1; i < argc; ++i) {
     const std::string_view argument = argv[i];
     if (argument.size() < 2 || argument[0] != '-' || argument == "--") {
-      if (program.positional_args == nullptr)
-        return UsageError(StrCat("unexpected argument '", argument, "'"));
+      if (program.positional_args == nullptr) {
+        const bool is_setting = argument.find('=') != std::string_view::npos &&
+                                std::ranges::count(program.repeatable_flags, "set") > 0;
+        return UsageError(
+            StrCat("unexpected argument '", argument, "'", is_setting ? "; put --set before an option" : ""));
+      }
       program.positional_args->push_back(argument);
       continue;
     }

@@ -172,7 +172,8 @@ Result<QueueDirectory::Extent> QueueDirectory::Recover(LogOffset synced_below) c
     const FileEntry& entry = (*listed)[i];
     if (entry.bytes > file_bytes) {
       return Status(StatusCode::kCorrupt, StrCat(Path(entry.begin), ": file size is ", entry.bytes,
-                                                 " bytes, but ", SizeOptionOf(files_), " is ", file_bytes));
+                                                 " bytes, but ", SizeOptionOf(files_), " is ", file_bytes,
+                                                 "; set it to the size the queue was written with"));
     }
     if (entry.bytes < file_bytes) {
       auto extended = files_.cache.Create(CacheKey(entry.begin), Path(entry.begin), file_bytes);

@@ -228,7 +228,8 @@ def bad_flags(_, directory):
     for arguments, text in (
         (['--no_such_flag=1'], "unknown flag '--no_such_flag'"),
         (['-x'], "unknown flag '-x'"),
-        (['--enable-proxy'], "'--enable-proxy': this broker serves gRPC clients itself"),
+        (['--enable-proxy', '-pc', 'proxy.json'], "'-pc': this broker serves gRPC clients itself"),
+        (['autoCreateTopicEnable=true'], "'autoCreateTopicEnable=true'; put --set before an option"),
         (['--set=aclEnable=true', data],
          '--set: aclEnable: true is not supported: the broker does not read plain_acl.yml'),
         (['--set=authenticationEnabled=true', data], 'authenticationEnabled: needs clusterKeyFile'),
@@ -282,6 +283,13 @@ def apache_flag_names(_, directory):
     result = subprocess.run([BROKER, '--printImportantConfig'], capture_output=True, text=True, timeout=WAIT,
                           check=False)
     assert result.returncode == 0 and 'flushDelayOffsetInterval=10000' not in result.stdout, result
+
+
+@case
+def enable_proxy(*_):
+    proxy = '--enable-proxy'
+    for flags, port in (([], 0), ([proxy], 8081), ([proxy, '--set=grpcServerPort=9'], 9)):
+        assert 'grpcServerPort=%d' % port in output_of(BROKER, '-p', *flags).splitlines(), flags
 
 
 @case

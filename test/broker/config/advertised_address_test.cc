@@ -32,7 +32,7 @@ TEST(AdvertisedHost, AddressesAndHostNames_AreAccepted) {
 TEST(AdvertisedHost, InvalidHost_IsRejected) {
   for (const std::string& host : {std::string(), std::string("10.0.0"), std::string("10.0.0.256"),
                                   std::string("a b"), std::string("a:1"), std::string("-a"),
-                                  std::string(".a"), std::string("a_b"), std::string(254, 'a')}) {
+                                  std::string(".a"), std::string("a,b"), std::string(254, 'a')}) {
     const Status checked = CheckAdvertisedHost(host);
     EXPECT_EQ(checked.code(), StatusCode::kInvalidArgument) << host;
   }

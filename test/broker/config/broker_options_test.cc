@@ -46,7 +46,7 @@ TEST(BrokerOptionsTest, Apply_UnsupportedFeatures_FailStartup) {
         "lockInStrictMode=true", "rejectPullConsumerEnable=true", "disableConsumeIfConsumerReadSlowly=true",
         "useStaticSubscription=true", "allowRecallWhenBrokerNotWriteable=false",
         "clearRetryTopicWhenDeleteTopic=false", "duplicationEnable=true", "enableCreateSysGroup=false",
-        "replicasPerDiskPartition=2"}) {
+        "replicasPerDiskPartition=2", "useTLS=true"}) {
     EXPECT_FALSE(apply(line).status().ok()) << line;
   }
   const ConfigReport harmless = apply(
@@ -56,6 +56,69 @@ TEST(BrokerOptionsTest, Apply_UnsupportedFeatures_FailStartup) {
   EXPECT_TRUE(harmless.status().ok());
   EXPECT_TRUE(harmless.warnings.empty());
   EXPECT_TRUE(apply("popConsumerKVServiceInit=true\npopConsumerKVServiceEnable=true\n").status().ok());
+}
+
+ConfigReport ApplyBrokerConf(BrokerOptions& options, std::string_view text,
+                             ApplyMode mode = ApplyMode::kStart) {
+  return ApplyConfig(BindBrokerOptions(options), ParseProperties(text, "f").value(), mode);
+}
+
+TEST(BrokerOptionsTest, Apply_KeysOfApache4_AreKnown) {
+  BrokerOptions options;
+  const ConfigReport report = ApplyBrokerConf(
+      options,
+      "mapedFileSizeConsumeQueue=300000\nhaSlaveFallbehindMax=1\nclientWorkerThreads=4\nuseTLS=false",
+      ApplyMode::kStrictStart);
+  EXPECT_TRUE(report.status().ok()) << report.status().ToString();
+  EXPECT_EQ(options.mapped_file_size_consume_queue, BrokerOptions().mapped_file_size_consume_queue);
+}
+
+TEST(BrokerOptionsTest, Apply_ValuesThatApacheClamps_AreClampedWithAWarning) {
+  BrokerOptions options;
+  const ConfigReport report =
+      ApplyBrokerConf(options,
+                      "diskMaxUsedSpaceRatio=99\ndiskSpaceCleanForciblyRatio=0\n"
+                      "diskSpaceWarningLevelRatio=95\nregisterNameServerPeriod=90000");
+  ASSERT_EQ(report.warnings.size(), 3u) << report.status().ToString();
+  EXPECT_EQ(report.warnings[0],
+            "f:1: diskMaxUsedSpaceRatio: 99 is not in range 10..95; using 95, as Apache does");
+  EXPECT_EQ(options.disk_max_used_space_ratio, 95);
+  EXPECT_EQ(options.disk_space_clean_forcibly_ratio, 30);
+  EXPECT_EQ(options.disk_space_warning_level_ratio, 95);
+  EXPECT_EQ(options.register_name_server_period, Millis(60'000));
+}
+
+TEST(BrokerOptionsTest, Apply_RatioAsAFraction_IsIgnoredAtStartupOnly) {
+  BrokerOptions options;
+  EXPECT_EQ(ApplyBrokerConf(options, "diskSpaceWarningLevelRatio=0.98").warnings.size(), 1u);
+  EXPECT_EQ(options.disk_space_warning_level_ratio, 90);
+  EXPECT_FALSE(ApplyBrokerConf(options, "diskMaxUsedSpaceRatio=0.8", ApplyMode::kReload).status().ok());
+}
+
+TEST(BrokerOptionsTest, Apply_CommentAfterAValue_IsAnError) {
+  BrokerOptions options;
+  for (const char* line : {"fileReservedTime=48 # hours", "diskMaxUsedSpaceRatio=88 # percent"})
+    EXPECT_TRUE(ApplyBrokerConf(options, line).status().text().ends_with("a comment needs its own line"))
+        << line;
+}
+
+TEST(BrokerOptionsTest, Apply_CorrectedKeyWouldFail_IsNotSimplySuggested) {
+  BrokerOptions options;
+  for (const auto& [line, hint] :
+       {std::pair("mappedFileSizeConsumerQueue=300000", "mappedFileSizeConsumeQueue, which must match"),
+        {"flushDiskTyp=SYNC", "flushDiskType, for which this value is not valid"},
+        {"mappedFileSizeConsumeQueueExts=1",
+         "mappedFileSizeConsumeQueueExt, which OrbitMQ does not support"}}) {
+    const ConfigReport report = ApplyBrokerConf(options, line);
+    ASSERT_EQ(report.warnings.size(), 1u) << line;
+    EXPECT_NE(report.warnings[0].find(hint), std::string::npos) << report.warnings[0];
+  }
+}
+
+TEST(BrokerOptionsTest, ResolveDefaults_HostNameWithUnderscore_IsAccepted) {
+  BrokerOptions options;
+  options.broker_ip1 = "mq_broker";
+  EXPECT_TRUE(ResolveDefaults({.host_name = "h", .ip = "10.0.0.1"}, options).ok());
 }
 
 TEST(BrokerOptionsTest, ResolveDefaults_AppliesOrbitmqSpecificValues) {
