@@ -18,4 +18,7 @@ inline constexpr size_t kKvEntriesMax = 100000;
 // NameServers.
 inline constexpr size_t kAwaitedGroupsMax = 256;
 
+// Brokers that are remembered because their name is in use. A further one is rejected without a record.
+inline constexpr size_t kNameConflictsMax = 64;
+
 }  // namespace orbitmq::limits

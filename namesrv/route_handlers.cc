@@ -105,6 +105,13 @@ Audience AudienceOf(const net::ServerRequest& request, const NamesrvOptions& opt
   return port != 0 && request.peer()->local().port == port ? Audience::kExternal : Audience::kInternal;
 }
 
+net::Response NameInUse(const BrokerRegistration& report, const std::string& holder) {
+  return net::ErrorResponse(ResponseCode::kSystemError,
+                            StrCat("register broker failed: the name ", report.broker_name, " belongs to ",
+                                   holder, "; brokerName must be unique across all clusters of a NameServer"),
+                            Reason::kBrokerNameInUse);
+}
+
 net::Response Disabled() { return net::ErrorResponse(ResponseCode::kSystemError, "disable"); }
 
 }  // namespace
@@ -293,7 +300,8 @@ net::Response RouteHandlers::RegisterBroker(const proto::RegisterBrokerRequestHe
   if (result.outcome == RegisterOutcome::kRejected) {
     return net::ErrorResponse(ResponseCode::kSystemError, "register broker failed");
   }
-  if (peer_is_new) {
+  const bool name_in_use = result.outcome == RegisterOutcome::kNameInUse;
+  if (peer_is_new && !name_in_use) {
     deps_.env.log().Info("broker registered", {{"broker", report.broker_name},
                                                {"id", report.broker_id},
                                                {"address", report.broker_addr},
@@ -301,6 +309,7 @@ net::Response RouteHandlers::RegisterBroker(const proto::RegisterBrokerRequestHe
   }
   // The connection may have closed while the request was waiting for this executor.
   if (request.peer()->closed()) PeerClosed(report.peer);
+  if (name_in_use) return NameInUse(report, result.name_holder);
   SendNotices(result.notices);
 
   proto::RegisterBrokerResponseHeader reply_header;

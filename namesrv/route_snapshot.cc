@@ -103,6 +103,7 @@ proto::ClusterInfo RouteSnapshot::Clusters(Audience audience) const {
     if (!info.lost_broker_table) info.lost_broker_table.emplace();
     (*info.lost_broker_table)[name] = ToBrokerData(name, group, audience);
   }
+  if (!name_conflicts_.empty()) info.name_conflicts = name_conflicts_;
   return info;
 }
 

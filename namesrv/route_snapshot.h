@@ -70,7 +70,7 @@ class RouteSnapshot final {
   int64_t MasterEpoch(const std::string& broker_name) const;
   // The topic's writable queues on replica groups that have lost their master, by broker name.
   std::map<std::string, int32_t> AwaitedQueues(std::string_view topic) const;
-  // The registered brokers, and those that were lost.
+  // The registered brokers, and those that were lost or rejected.
   proto::ClusterInfo Clusters(Audience audience = Audience::kInternal) const;
   // Returns nullopt if the broker name is unknown.
   std::optional<proto::BrokerMemberGroup> MemberGroup(const std::string& cluster,
@@ -96,6 +96,7 @@ class RouteSnapshot final {
   friend class RouteTable;
   std::shared_ptr<const GroupTable> groups_ = std::make_shared<GroupTable>();
   std::shared_ptr<const GroupTable> lost_groups_ = std::make_shared<GroupTable>();
+  std::vector<proto::BrokerData> name_conflicts_;
   std::shared_ptr<const AwaitedTable> awaited_ = std::make_shared<AwaitedTable>();
   std::array<std::shared_ptr<const TopicShard>, kTopicShards> shards_;
 };

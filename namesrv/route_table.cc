@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/limits.h"
+#include "common/base/strings.h"
 #include "namesrv/limits.h"
 
 namespace orbitmq::namesrv {
@@ -53,6 +54,48 @@ GroupTable& RouteTable::MutableGroups() {
   return groups_;
 }
 
+// Only a claim to the same id is a conflict. With Apache, the members of a replica group may differ in their
+// cluster names, by mistake or while the cluster is renamed.
+std::optional<std::string> RouteTable::CheckNameIsFree(const BrokerRegistration& report, MonoTime now) {
+  const std::pair key(report.peer, report.broker_name);
+  const auto group = groups_.find(report.broker_name);
+  if (group != groups_.end() && group->second.addrs.contains(report.broker_id)) {
+    const std::string& address = group->second.addrs.at(report.broker_id);
+    if (address == report.broker_addr ||
+        live_brokers_.contains({report.cluster, report.broker_name, address})) {
+      conflicts_dirty_ |= name_conflicts_.erase(key) > 0;
+      return std::nullopt;
+    }
+    const auto holder = std::ranges::find_if(live_brokers_, [&](const auto& live) {
+      return live.first.broker_name == report.broker_name && live.first.broker_addr == address;
+    });
+    if (holder != live_brokers_.end()) {
+      const std::string text = StrCat(address, " in cluster ", holder->first.cluster);
+      if (name_conflicts_.size() < limits::kNameConflictsMax || name_conflicts_.contains(key)) {
+        name_conflicts_[key] = {
+            {{{report.broker_id, report.broker_addr}}, report.broker_name, report.cluster},
+            text,
+            now + kNameReservation};
+        conflicts_dirty_ = true;
+      }
+      return text;
+    }
+  }
+  const auto earlier = name_conflicts_.find(key);
+  return earlier == name_conflicts_.end() ? std::nullopt : std::optional(earlier->second.holder);
+}
+
+void RouteTable::AddMasterAddresses(const BrokerRegistration& report, RegisterResult& result) const {
+  const auto group = groups_.find(report.broker_name);
+  if (report.broker_id == kMasterId || group == groups_.end()) return;
+  const auto master = group->second.addrs.find(kMasterId);
+  if (master == group->second.addrs.end()) return;
+  const auto live = live_brokers_.find({report.cluster, report.broker_name, master->second});
+  if (live == live_brokers_.end()) return;
+  result.master_addr = master->second;
+  result.master_ha_addr = live->second.ha_addr;
+}
+
 bool RouteTable::IdHeldByNewerBroker(const BrokerGroup& group, const BrokerRegistration& report) const {
   const auto holder = group.addrs.find(report.broker_id);
   if (holder == group.addrs.end() || holder->second == report.broker_addr) return false;
@@ -72,6 +115,11 @@ RegisterResult RouteTable::Register(const BrokerRegistration& report, MonoTime n
   // the close of that connection would remove the broker.
   if (live_brokers_.contains(live_key) && live_brokers_.at(live_key).peer > report.peer) {
     result.outcome = RegisterOutcome::kIgnored;
+    return result;
+  }
+  if (auto holder = CheckNameIsFree(report, now)) {
+    result.outcome = RegisterOutcome::kNameInUse;
+    result.name_holder = *std::move(holder);
     return result;
   }
   const auto known = groups_.find(report.broker_name);
@@ -118,16 +166,7 @@ RegisterResult RouteTable::Register(const BrokerRegistration& report, MonoTime n
 
   live_brokers_[live_key] = LiveBroker{report.broker_id,           now,         report.timeout,
                                        report.topics.data_version, report.peer, report.ha_addr};
-  if (report.broker_id != kMasterId) {
-    const auto master = group.addrs.find(kMasterId);
-    if (master != group.addrs.end()) {
-      const auto master_live = live_brokers_.find({report.cluster, report.broker_name, master->second});
-      if (master_live != live_brokers_.end()) {
-        result.master_addr = master->second;
-        result.master_ha_addr = master_live->second.ha_addr;
-      }
-    }
-  }
+  AddMasterAddresses(report, result);
   if (min_changed) {
     if (auto notice = NoticeFor(report.broker_name, "", report.broker_addr)) {
       result.notices.push_back(std::move(*notice));
@@ -180,6 +219,9 @@ std::vector<MinIdNotice> RouteTable::Unregister(const BrokerKey& broker) {
 }
 
 std::vector<MinIdNotice> RouteTable::ConnectionClosed(uint64_t peer) {
+  conflicts_dirty_ |= std::erase_if(name_conflicts_, [peer](const auto& conflict) {
+                        return conflict.first.first == peer;
+                      }) > 0;
   std::vector<BrokerKey> disconnected;
   for (const auto& [key, live] : live_brokers_) {
     if (live.peer == peer)
@@ -219,6 +261,9 @@ RouteTable::Expired RouteTable::Expire(MonoTime now) {
     for (MinIdNotice& notice : Remove(broker, RemovalCause::kLost))
       expired.notices.push_back(std::move(notice));
   }
+  conflicts_dirty_ |= std::erase_if(name_conflicts_, [now](const auto& conflict) {
+                        return conflict.second.reserved_until < now;
+                      }) > 0;
   ExpireLostGroups(now);
   ExpireAwaitedGroups(now);
   return expired;
@@ -396,12 +441,16 @@ void RouteTable::RegisterTopic(const std::string& topic, const std::vector<proto
 }
 
 std::shared_ptr<const RouteSnapshot> RouteTable::Snapshot() {
-  const bool dirty = groups_dirty_ || lost_dirty_ || awaited_dirty_ ||
+  const bool dirty = groups_dirty_ || lost_dirty_ || awaited_dirty_ || conflicts_dirty_ ||
                      std::find(shard_dirty_.begin(), shard_dirty_.end(), true) != shard_dirty_.end();
   if (!dirty) return published_;
   auto next = std::make_shared<RouteSnapshot>(*published_);
   if (groups_dirty_) next->groups_ = std::make_shared<GroupTable>(groups_);
   if (awaited_dirty_) next->awaited_ = std::make_shared<AwaitedTable>(awaited_);
+  if (conflicts_dirty_) {
+    next->name_conflicts_.clear();
+    for (const auto& [key, conflict] : name_conflicts_) next->name_conflicts_.push_back(conflict.claimant);
+  }
   if (lost_dirty_) {
     auto lost = std::make_shared<GroupTable>();
     for (const auto& [name, entry] : lost_groups_) lost->emplace(name, entry.group);
@@ -410,7 +459,7 @@ std::shared_ptr<const RouteSnapshot> RouteTable::Snapshot() {
   for (size_t i = 0; i < kTopicShards; ++i) {
     if (shard_dirty_[i]) next->shards_[i] = std::make_shared<TopicShard>(shards_[i]);
   }
-  groups_dirty_ = lost_dirty_ = awaited_dirty_ = false;
+  groups_dirty_ = lost_dirty_ = awaited_dirty_ = conflicts_dirty_ = false;
   shard_dirty_.fill(false);
   published_ = std::move(next);
   return published_;

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/clock.h"
@@ -42,7 +43,8 @@ enum class RegisterOutcome : uint8_t {
   // Another broker with a newer state version has this id, or this broker has registered over a newer
   // connection. The reply is success, but nothing is stored.
   kIgnored,
-  kRejected,  // Too many brokers, or a single-topic registration without a preceding full registration.
+  kRejected,   // Too many brokers, or a single-topic registration without a preceding full registration.
+  kNameInUse,  // A broker of another cluster has this name and id, or had them until recently.
 };
 
 // A notification to `recipients` that the smallest broker id of their group has changed
@@ -61,6 +63,7 @@ struct RegisterResult {
   std::string master_addr;  // Set for a slave whose master is alive.
   std::string master_ha_addr;
   std::vector<MinIdNotice> notices;
+  std::string name_holder;  // With kNameInUse: "ADDRESS in cluster NAME".
 };
 
 // Identifies a broker that unregisters or sends a query.
@@ -72,7 +75,8 @@ struct BrokerKey {
 };
 
 // The NameServer's whole state as a plain data structure. It reads no clock and sends nothing: the caller
-// passes in the time and gets results. It makes the same decisions as Apache's RouteInfoManager.
+// passes in the time and gets results. Except for kNameInUse, it makes the same decisions as Apache's
+// RouteInfoManager.
 //
 // Threads: one executor changes it. Snapshots may be read on any thread.
 // Invariants:
@@ -85,6 +89,9 @@ class RouteTable final {
   static constexpr Duration kLostRetention = std::chrono::hours(7 * 24);
   // How long a replica group stays in the hash rings of its topics after its last broker has gone.
   static constexpr Duration kAwaitedRetention = std::chrono::minutes(5);
+  // How long a connection that was rejected with kNameInUse stays rejected after the name's holder has gone.
+  // Otherwise the stray broker would take the name during a restart or a failover, and keep it.
+  static constexpr Duration kNameReservation = std::chrono::minutes(5);
   struct Options {
     bool delete_topics_absent_from_registration = false;  // deleteTopicWithBrokerRegistration
   };
@@ -153,6 +160,15 @@ class RouteTable final {
     auto operator<=>(const LiveKey&) const = default;
   };
 
+  struct NameConflict {
+    proto::BrokerData claimant;
+    std::string holder;
+    MonoTime reserved_until{};
+  };
+
+  // Returns RegisterResult::name_holder and records the conflict, or returns nullopt if there is none.
+  std::optional<std::string> CheckNameIsFree(const BrokerRegistration& report, MonoTime now);
+  void AddMasterAddresses(const BrokerRegistration& report, RegisterResult& result) const;
   bool IdHeldByNewerBroker(const BrokerGroup& group, const BrokerRegistration& report) const;
   void ImportTopics(const BrokerRegistration& report, bool first, bool version_changed);
   void OnMasterRegistered(const BrokerRegistration& report, bool id_known, BrokerGroup& group);
@@ -184,6 +200,9 @@ class RouteTable final {
   AwaitedTable awaited_;                           // Bounded by limits::kAwaitedGroupsMax.
   std::map<std::string, MonoTime> awaited_until_;  // For those that have no broker left.
   std::map<std::string, std::string> awaited_clusters_;
+  // Keyed by connection and broker name. Bounded by limits::kNameConflictsMax.
+  std::map<std::pair<uint64_t, std::string>, NameConflict> name_conflicts_;
+  bool conflicts_dirty_ = false;
   bool awaited_dirty_ = false;
   bool lost_dirty_ = false;
   bool groups_dirty_ = false;

@@ -8,6 +8,7 @@
 
 #include "common/base/crc32.h"
 #include "common/base/injected_bug.h"
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/cluster/register_broker.h"
 #include "remoting/protocol/bodies/security/cluster_list.h"
@@ -303,8 +304,17 @@ void RoutePublisher::OnRegistrationResponse(size_t index, Result<proto::Command>
       deps_.env.log().Info("registered with a NameServer", {{"nameserver", target.endpoint.ToString()}});
     }
     target.registered = true;
-    target.last_attempt_failed = false;
+    target.last_attempt_failed = target.name_in_use = false;
     ReportMasterAddresses(*reply);
+  } else if (status.reason() == Reason::kBrokerNameInUse) {
+    target.registered = false;
+    target.last_attempt_failed = true;
+    if (!std::exchange(target.name_in_use, true)) {
+      deps_.env.log().Error(
+          "clients cannot find this broker, because a broker of another cluster has its name; change "
+          "brokerName or namesrvAddr",
+          {{"nameserver", target.endpoint.ToString()}, {"error", status.ToString()}});
+    }
   } else if (!target.last_attempt_failed && !unregistering_) {
     target.last_attempt_failed = true;
     deps_.env.log().Warn("registration with a NameServer failed; retrying",
@@ -333,7 +343,8 @@ void RoutePublisher::ReportMasterAddresses(const proto::Command& reply) {
 
 void RoutePublisher::RetrySoon(size_t index) {
   Target& target = targets_[index];
-  if (unregistering_ || target.retry_scheduled) return;
+  // The name's holder should be the first to register with a restarted NameServer.
+  if (unregistering_ || target.retry_scheduled || target.name_in_use) return;
   target.retry_scheduled = true;
   // The backoff is reset only by the next period, so that a NameServer that closes every connection sees at
   // most one attempt per second.

@@ -90,6 +90,7 @@ class RoutePublisher final {
     bool register_again = false;
     bool registered = false;
     bool last_attempt_failed = false;
+    bool name_in_use = false;  // The NameServer has reported this, and has accepted no registration since.
     // The version of the topic table that was last sent completely on this connection.
     std::optional<proto::DataVersion> sent_version{};
     bool sent_in_parts = false;

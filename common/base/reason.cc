@@ -17,6 +17,7 @@ constexpr std::pair<Reason, std::string_view> kReasonNames[] = {
     {Reason::kRoleBusy, "ROLE_BUSY"},
     {Reason::kMasterAlive, "MASTER_ALIVE"},
     {Reason::kUnknownConfigKey, "UNKNOWN_CONFIG_KEY"},
+    {Reason::kBrokerNameInUse, "BROKER_NAME_IN_USE"},
     {Reason::kClosedByPeer, "CLOSED_BY_PEER"},
     {Reason::kClosedInHandshake, "CLOSED_IN_HANDSHAKE"},
     {Reason::kNoController, "NO_CONTROLLER"},

@@ -24,6 +24,7 @@ enum class Reason : uint8_t {
   kRoleBusy,              // The broker is starting, resynchronizing or changing its role. Retry shortly.
   kMasterAlive,           // A slave cannot be promoted while its master is responsive.
   kUnknownConfigKey,      // A configuration update succeeded, but ignored a key.
+  kBrokerNameInUse,       // A broker of another cluster is registered under this broker's name and id.
   kClosedByPeer,          // The peer closed the connection.
   kClosedInHandshake,     // The peer closed the connection during the TLS handshake.
   kNoController,          // No controller could be reached.

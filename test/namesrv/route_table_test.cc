@@ -71,6 +71,45 @@ TEST_F(RouteTableTest, Register_Master_IsRouted) {
   EXPECT_FALSE(Route("T3"));
 }
 
+BrokerRegistration StrayReport(BrokerId id = 0) {
+  BrokerRegistration stray = Report("b0", id, "10.0.0.7:10911");
+  stray.cluster = "other";
+  stray.topics.topic_config_table.clear();
+  stray.complete = true;
+  stray.peer = 7;
+  return stray;
+}
+
+TEST_F(RouteTableTest, Register_NameOfAnotherCluster_IsRejectedAndListedUntilItDisconnects) {
+  table_.Register(Report(), At(0));
+  const RegisterResult result = table_.Register(StrayReport(), At(1));
+  EXPECT_EQ(result.outcome, RegisterOutcome::kNameInUse);
+  EXPECT_EQ(result.name_holder, "10.0.0.1:10911 in cluster c");
+  EXPECT_EQ(table_.Snapshot()->Clusters().name_conflicts.value().at(0).cluster, "other");
+  table_.Unregister(KeyOf(StrayReport()));
+  table_.ConnectionClosed(7);
+  EXPECT_FALSE(table_.Snapshot()->Clusters().name_conflicts);
+  EXPECT_EQ(Route("T1").value().broker_datas.at(0).broker_addrs.at(0), "10.0.0.1:10911");
+}
+
+TEST_F(RouteTableTest, Register_HolderOfTheNameIsGone_NameIsReservedForAWhile) {
+  table_.Register(Report(), At(0));
+  table_.Register(StrayReport(), At(1));
+  table_.Unregister(KeyOf(Report()));
+  table_.Expire(At(300));
+  EXPECT_EQ(table_.Register(StrayReport(), At(300)).outcome, RegisterOutcome::kNameInUse);
+  table_.Expire(At(302));
+  EXPECT_EQ(table_.Register(StrayReport(), At(302)).outcome, RegisterOutcome::kAccepted);
+}
+
+TEST_F(RouteTableTest, Register_OtherClusterWithAnotherIdOrTheSameAddress_IsAccepted) {
+  table_.Register(Report(), At(0));
+  EXPECT_EQ(table_.Register(StrayReport(1), At(1)).outcome, RegisterOutcome::kAccepted);
+  BrokerRegistration renamed = Report();
+  renamed.cluster = "other";
+  EXPECT_EQ(table_.Register(renamed, At(2)).outcome, RegisterOutcome::kAccepted);
+}
+
 TEST_F(RouteTableTest, Register_SingleTopicOfUnknownBroker_IsRejected) {
   BrokerRegistration increment = Report();
   increment.topics.topic_config_table = {{"T9", Topic("T9")}};

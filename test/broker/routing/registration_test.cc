@@ -123,6 +123,21 @@ TEST_F(RegistrationTest, WritePermissionWiped_LastsUntilTheBrokerRestarts) {
   EXPECT_EQ(Permission(kFirst, "Fresh"), 6);
 }
 
+TEST_F(RegistrationTest, NameBelongsToAnotherCluster_IsLoggedAndNotRouted) {
+  const NamesrvProcess nameserver(scheduler_, network_, log_, kFirst);
+  proto::RegisterBrokerRequestHeader holder;
+  holder.broker_name = "b0";
+  holder.broker_addr = "10.0.0.9:10911";
+  holder.cluster_name = "Other";
+  holder.ha_server_addr = "10.0.0.9:10912";
+  ASSERT_EQ(tool_->CallAt({kFirst, 9876}, proto::MakeRequest(RequestCode::kRegisterBroker, holder)).code, 0);
+  Start(WithNameServers("10.0.1.1:9876"));
+  Run(seconds(15));
+  EXPECT_EQ(Route(kFirst, "TBW102"), ResponseCode::kTopicNotExist);
+  EXPECT_TRUE(Logged("the name b0 belongs to 10.0.0.9:10911 in cluster Other"));
+  EXPECT_TRUE(Logged("change brokerName or namesrvAddr"));
+}
+
 TEST_F(RegistrationTest, Stop_UnregistersImmediately) {
   const NamesrvProcess nameserver(scheduler_, network_, log_, kFirst);
   Start(WithNameServers("10.0.1.1:9876"));

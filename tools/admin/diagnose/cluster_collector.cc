@@ -53,6 +53,7 @@ NameServerSnapshot ProbeNameServer(Cluster& cluster, const Endpoint& server, pro
       if (!broker.broker_addrs.empty()) lost.emplace(name, broker.broker_addrs.begin()->second);
     }
   }
+  snapshot.name_conflicts = info->name_conflicts.value_or(std::vector<proto::BrokerData>());
   snapshot.write_wiped = info->write_wiped_brokers.value_or(std::set<std::string>());
   const auto config = cluster.admin().Call(&net::NamesrvStub::GetConfig, server);
   if (Answered(cluster, config)) snapshot.config = ParseProperties(*config);

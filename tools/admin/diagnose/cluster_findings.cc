@@ -525,6 +525,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineGroups(snapshot, findings);
   ExamineControllers(snapshot, findings);
   ExamineLost(snapshot, findings);
+  ExamineNameConflicts(snapshot, findings);
   ExamineReplicaHealth(snapshot, findings);
   ExamineWiped(snapshot, findings);
   ExamineDrained(snapshot, findings);

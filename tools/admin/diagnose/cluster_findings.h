@@ -12,6 +12,7 @@
 #include "orbitmq/status.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/archive_bodies.h"
+#include "remoting/protocol/bodies/cluster/route.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/bodies/topics/topic_config.h"
@@ -46,6 +47,7 @@ struct NameServerSnapshot {
   std::map<std::string, std::string> config{};
   // Broker names whose write permission was revoked by wipeWritePerm; see ClusterInfo.
   std::set<std::string> write_wiped{};
+  std::vector<proto::BrokerData> name_conflicts{};  // See ClusterInfo.
 };
 
 struct BrokerSnapshot {

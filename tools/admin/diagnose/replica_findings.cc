@@ -2,6 +2,7 @@
 #include "tools/admin/diagnose/replica_findings.h"
 
 #include <algorithm>
+#include <set>
 
 #include "common/base/strings.h"
 #include "tools/admin/query/cluster/properties_view.h"
@@ -237,6 +238,23 @@ void ExamineReplicas(std::span<const BrokerSnapshot* const> replicas, std::vecto
     if (slave == *master || !slave->probe_status.ok()) continue;
     ExamineSettings(**master, *slave, findings);
     if (manual) ExamineLostTail(**master, *slave, findings);
+  }
+}
+
+void ExamineNameConflicts(const ClusterSnapshot& snapshot, FindingList& findings) {
+  std::set<std::string> reported;
+  for (const NameServerSnapshot& server : snapshot.name_servers) {
+    for (const proto::BrokerData& broker : server.name_conflicts) {
+      if (broker.broker_addrs.empty()) continue;
+      const std::string where =
+          Printable(StrCat(broker.broker_name, " ", broker.broker_addrs.begin()->second));
+      if (!reported.insert(where).second) continue;
+      findings.push_back(
+          {Severity::kError, where,
+           StrCat("this broker of cluster ", Printable(broker.cluster), " cannot register with ",
+                  server.address, ", because a broker of another cluster has its name"),
+           "stop the broker that does not belong here, or change its brokerName or namesrvAddr"});
+    }
   }
 }
 

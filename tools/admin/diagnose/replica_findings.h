@@ -13,6 +13,9 @@ namespace orbitmq::tools {
 // NameServers. `replicas` contains every registered member, including unresponsive ones.
 void ExamineReplicas(std::span<const BrokerSnapshot* const> replicas, std::vector<Finding>& findings);
 
+// Reports the brokers that a NameServer rejects because a broker of another cluster has their name.
+void ExamineNameConflicts(const ClusterSnapshot& snapshot, std::vector<Finding>& findings);
+
 // The number of replicas, including this SYNC_MASTER, that must store a message before the send is
 // acknowledged.
 int64_t RequiredReplicas(const BrokerSnapshot& master);

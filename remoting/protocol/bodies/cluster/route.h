@@ -58,10 +58,13 @@ struct ClusterInfo {
   // OrbitMQ extension, for operators: replica groups that have no broker left and whose last broker did not
   // shut down cleanly, with that broker's address.
   std::optional<std::map<std::string, BrokerData>> lost_broker_table{};
+  // OrbitMQ extension: brokers that cannot register, because a broker of another cluster has their name.
+  std::optional<std::vector<BrokerData>> name_conflicts{};
   // OrbitMQ extension: replica groups whose write permission an administrator has revoked and not restored.
   std::optional<std::set<std::string>> write_wiped_brokers{};
   ORBITMQ_FIELDS(ClusterInfo, ORBITMQ_OPTIONAL(broker_addr_table), ORBITMQ_OPTIONAL(cluster_addr_table),
-                 ORBITMQ_OPTIONAL(lost_broker_table), ORBITMQ_OPTIONAL(write_wiped_brokers))
+                 ORBITMQ_OPTIONAL(lost_broker_table), ORBITMQ_OPTIONAL(name_conflicts),
+                 ORBITMQ_OPTIONAL(write_wiped_brokers))
 };
 
 struct BrokerMemberGroup {

@@ -324,6 +324,15 @@ TEST(Doctor, ReplicaGroupDown_IsReported) {
       << "a is registered at another NameServer";
 }
 
+TEST(Doctor, BrokerNameOfAnotherCluster_IsReportedOnce) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  for (NameServerSnapshot& server : snapshot.name_servers)
+    server.name_conflicts = {{{{0, "10.0.0.7:10911"}}, "a", "Other"}};
+  EXPECT_EQ(FindingsText(snapshot),
+            "E a 10.0.0.7:10911: this broker of cluster Other cannot register with 10.0.0.9:9876, because a "
+            "broker of another cluster has its name\n");
+}
+
 TEST(Doctor, WipedWritePermission_IsReported) {
   ClusterSnapshot snapshot = HealthyCluster();
   for (NameServerSnapshot& server : snapshot.name_servers) server.write_wiped = {"a"};
