@@ -255,9 +255,18 @@ void RouteResolver::OnReply(const QueryPtr& query, size_t attempt, Result<Respon
   const Status error = AnnotateNamesrvError(namesrv, reply.status());
   const bool answer = reply.ok() || (error.wire_code() >= 0 && error.code() == StatusCode::kNotFound);
   if (!answer && deps_.on_failure) deps_.on_failure(namesrv, error);
+  if (reply.ok() && !reply->groups.empty()) has_brokers_.insert(namesrv);
+  if (!answer) has_brokers_.erase(namesrv);
   if (!query->done) return;
 
-  if (answer && !query->asks_all && LacksRingMember(query->topic, reply)) AskRemaining(query);
+  if (answer && !query->asks_all) {
+    // Asking all of them about every missing topic would multiply the polls for topics that do not exist yet.
+    const bool may_be_empty = !reply.ok() && !has_brokers_.contains(namesrv);
+    if (may_be_empty)
+      preferred_ =
+          (query->first + attempt) % deps_.namesrvs.size();  // It has responded, unlike those before it.
+    if (may_be_empty || LacksRingMember(query->topic, reply)) AskRemaining(query);
+  }
   query->answered = query->answered || answer;
   if (reply.ok()) {
     query->responses.push_back(*std::move(reply));

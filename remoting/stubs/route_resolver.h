@@ -65,8 +65,8 @@ class RouteResolver final {
 
   void FetchRoute(const std::string& topic, Duration timeout, Completion<ResolvedRoute> done);
   // A cheaper FetchRoute for the periodic refresh of a client, which must call FetchRoute when a broker fails
-  // or is slow. Asks the other NameServers only if the preferred one fails, is slow, or has lost a replica
-  // group of the topic.
+  // or is slow. Asks the other NameServers only if the preferred one fails, is slow, has lost a replica
+  // group of the topic, or lacks the topic and has yet to show that it knows any broker.
   void PollRoute(const std::string& topic, Duration timeout, Completion<ResolvedRoute> done);
   void FetchCluster(Duration timeout, Completion<proto::ClusterInfo> done);
   // An unknown replica group has no members.
@@ -138,6 +138,7 @@ class RouteResolver final {
   const Dependencies deps_;
   size_t preferred_;  // Index into Dependencies::namesrvs.
   std::set<Endpoint> silent_;
+  std::set<Endpoint> has_brokers_;  // The NameServers that have listed a broker since their last failure.
   std::map<std::string, LatestEpoch> latest_epochs_;                // Keyed by broker name.
   std::map<std::string, MonoTime> suspects_;                        // Expiry time, keyed by address.
   std::map<std::string, std::map<std::string, RingMember>> rings_;  // Keyed by topic and broker name.

@@ -217,5 +217,13 @@ TEST_F(RouteResolverTest, Poll_AsksTheOtherNameServerOnlyWhenAGroupIsMissing) {
   EXPECT_EQ(Masters(Poll()), "a:1 b:1 ");
 }
 
+TEST_F(RouteResolverTest, Poll_NameServerKnowsNoBroker_AsksTheNextAndPrefersIt) {
+  second_.groups = {{"a", {"a:1"}}};
+  EXPECT_EQ(Masters(Poll()), "a:1 ");
+  second_.groups.clear();
+  EXPECT_FALSE(Ask<ResolvedRoute>(&RouteResolver::PollRoute, std::string("Missing")).ok());
+  EXPECT_EQ(first_.requests, 1) << "a NameServer that has brokers is believed";
+}
+
 }  // namespace
 }  // namespace orbitmq::net
