@@ -152,6 +152,7 @@ orbitmq_module(NAME broker
     requests/send_drain.cc
     requests/send_handler.cc
     requests/send_positions.cc
+    routing/nameserver_list.cc
     routing/route_publisher.cc
     routing/remote_consumers.cc
     routing/topic_routes.cc

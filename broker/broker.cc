@@ -424,12 +424,6 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
   if (Status s = StartAccessControl(); !s.ok()) return s;
   if (Status s = StartReplication(); !s.ok()) return s;
   const auto options = options_.Get();
-  std::vector<Endpoint> nameservers;
-  if (!options->namesrv_addr.empty()) {
-    auto parsed = ParseEndpoints(options->namesrv_addr);
-    if (!parsed.ok()) return parsed.status().Annotate("namesrvAddr");
-    nameservers = *std::move(parsed);
-  }
   auto tls = net::NewOutgoingTlsContext(options->tls);
   if (!tls.ok()) return tls.status();
   certificates_.Watch(*tls);
@@ -439,7 +433,6 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
                                                                   .disk = *executors_.disk,
                                                                   .options = options_,
                                                                   .identity = identity_,
-                                                                  .nameservers = std::move(nameservers),
                                                                   .tls = *std::move(tls),
                                                                   .tables = tables_.all,
                                                                   .topics = *tables_.topics,
@@ -464,7 +457,10 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
   });
   // Requests can arrive from here on, so everything they use must already exist.
   if (Status listening = Listen(); !listening.ok()) return listening;
-  loop().Post([this] { replica_->policy->Start([this] { first_registration_done_.set_value(); }); });
+  loop().Post([this] {
+    replica_->nameservers.Refresh();
+    replica_->policy->Start([this] { first_registration_done_.set_value(); });
+  });
   StartMonitoring();
   StartTimers();
   return {};

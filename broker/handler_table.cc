@@ -408,7 +408,7 @@ Handlers::Handlers(const Dependencies& p)
                     p.replica.role.role_view(),
                     p.limits,
                     p.env.clock().Wall(),
-                    [&publisher = p.replica.publisher] { publisher.RegisterSoon(); },
+                    [&replica = p.replica] { replica.OptionsChanged(); },
                     p.offsets_lowered,
                     OptionChanges(p.option_overrides),
                     p.retention,

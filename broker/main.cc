@@ -189,6 +189,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (!FLAGS_n.empty()) {
     if (auto parsed = ParseEndpoints(FLAGS_n); !parsed.ok()) return parsed.status().Annotate("-n");
     options.namesrv_addr = FLAGS_n;
+    config.overrides.push_back({"namesrvAddr", FLAGS_n, "-n"});
   }
   if (FLAGS_standalone) DefaultStandaloneHost(config);
   if (FLAGS_enable_proxy && options.grpc_server_port == 0) options.grpc_server_port = kStandardGrpcPort;
@@ -288,8 +289,7 @@ Result<std::unique_ptr<namesrv::Namesrv>> StartNamesrv(Env& env, BrokerOptions& 
   settings.access.audit_log_file.clear();  // The broker writes that file.
   auto started = namesrv::Namesrv::Start(env, std::move(settings));
   if (!started.ok()) return started.status();
-  const std::string address = OwnAddress(**started).ToString();
-  options.namesrv_addr = options.namesrv_addr.empty() ? address : StrCat(address, ";", options.namesrv_addr);
+  options.embedded_namesrv_addr = OwnAddress(**started).ToString();
   return started;
 }
 

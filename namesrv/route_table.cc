@@ -114,6 +114,8 @@ RegisterResult RouteTable::Register(const BrokerRegistration& report, MonoTime n
   // A request can be delayed on a connection that the broker has abandoned. If it took over the registration,
   // the close of that connection would remove the broker.
   if (live_brokers_.contains(live_key) && live_brokers_.at(live_key).peer > report.peer) {
+    // The broker may also be connected to two addresses of this NameServer.
+    AddMasterAddresses(report, result);
     result.outcome = RegisterOutcome::kIgnored;
     return result;
   }

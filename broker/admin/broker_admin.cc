@@ -55,6 +55,20 @@ bool Contains(const std::vector<std::string>& keys, std::string_view key) {
 
 bool SetsRole(const ConfigEntry& entry) { return entry.key == "brokerRole" || entry.key == "brokerId"; }
 
+// Completes and checks a new namesrvAddr. Whoever chooses the NameServers receives requests that are signed
+// with the cluster key, and can send a slave to another master.
+Status AdmitAddressChange(const net::ServerRequest& request, const BrokerOptions& before,
+                          BrokerOptions& options) {
+  if (Status resolved = ResolveNameservers(options); !resolved.ok()) return resolved;
+  if (options.namesrv_addr == before.namesrv_addr) return {};
+  if (options.namesrv_addr.empty())
+    return {StatusCode::kInvalidArgument,
+            "namesrvAddr: cannot become empty while running; name a NameServer"};
+  if (options.access.enforced() && request.principal() != nullptr && !request.principal()->is_super_user())
+    return {StatusCode::kPermissionDenied, "only a super user may change addresses"};
+  return {};
+}
+
 // Whether the log identified by discardedLogEnd has been discarded: this slave's own log or, on a master,
 // that of a slave that is now replicating.
 bool DivergedLogDiscarded(const HaStatus& status) {
@@ -108,6 +122,8 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   const auto bindings = BindBrokerOptions(options);
   const ConfigReport report = ApplyConfig(bindings, *entries, ApplyMode::kReload);
   if (Status applied = report.status(); !applied.ok()) return ReplyBadRequest(request, applied);
+  if (Status admitted = AdmitAddressChange(request, *before, options); !admitted.ok())
+    return ReplyBadRequest(request, admitted);
   // Apache's mqadmin sends one key at a time, so brokerId is missing. A master's ID is always 0.
   if (options.broker_role != before->broker_role && options.broker_role != BrokerRole::kSlave &&
       !Contains(report.changed, "brokerId")) {
@@ -269,6 +285,7 @@ void BrokerAdmin::GetUnsavedConfig(net::ServerRequest request) {
   // A restart keeps the replica group's values, whatever the configuration has.
   for (const auto& [key, value] : deps_.retention.Overridden()) deps_.option_changes.Forget(key);
   BrokerOptions restart;
+  restart.embedded_namesrv_addr = running.embedded_namesrv_addr;
   // An error does not matter here: the defaults of reloadable options are resolved first.
   const auto resolve = [&] { (void)ResolveDefaults(deps_.env.identity(), restart); };
   request.Reply(net::UnsavedConfigResponse(

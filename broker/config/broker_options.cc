@@ -25,9 +25,10 @@ void AddNetwork(Rows& rows) {
        IntOption<&B::broker_id>("brokerId", {-1}, Reload::kYes,
                                 "ID of this broker within its replica group: 0 for the master, greater than "
                                 "0 for a slave. Ignored in controller mode."),
-       TextOption<&B::namesrv_addr>("namesrvAddr", Reload::kNo,
-                                    "NameServer addresses as host:port, separated by ';'. If empty, "
-                                    "$NAMESRV_ADDR is used if it is set."),
+       TextOption<&B::namesrv_addr>(
+           "namesrvAddr", Reload::kYes,
+           "NameServer addresses as host:port, separated by ';'. A host name stands "
+           "for all of its addresses. If empty, $NAMESRV_ADDR is used if it is set."),
        TextOption<&B::broker_ip1>("brokerIP1", Reload::kNo,
                                   "IP address or host name advertised to clients. If empty, the host's first "
                                   "non-loopback address is used."),

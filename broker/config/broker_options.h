@@ -163,6 +163,8 @@ struct BrokerOptions {
   // Not options: --standalone without another NameServer, and whether enableLmq was left unset.
   bool serves_alone = false;
   bool lmq_follows_level = false;
+  // Not an option: the NameServer of --standalone, which ResolveNameservers adds to namesrv_addr.
+  std::string embedded_namesrv_addr;
   // Not options; set by PrepareFormatLevel (level_defaults.h).
   bool started_empty = false;
   std::function<bool()> level_enables_lmq{};
@@ -228,6 +230,9 @@ std::vector<OptionBinding> BindBrokerOptions(BrokerOptions& options);
 // cannot express: roles, replicas, paths, names, addresses, delay levels, file sizes. A kInvalidArgument
 // error names the key and the remedy.
 Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options);
+
+// The part of ResolveDefaults that completes and checks namesrvAddr.
+Status ResolveNameservers(BrokerOptions& options);
 
 // The number of replicas, including the master, that must have a message before it is acknowledged. For
 // SYNC_MASTER this is inSyncReplicas, or 2 if unset; for all other roles it is 1.

@@ -292,7 +292,7 @@ inline constexpr std::string_view kIgnoredBrokerKeys[] = {
 // and might never notice that it is missing: a message that is in no queue, or a broker that clients cannot
 // find. Source: as above. access_options.cc has the keys of AuthConfig.
 inline constexpr std::string_view kNoNamesrvDiscovery =
-    "NameServer discovery is not supported: list all NameServers in namesrvAddr";
+    "list all NameServers in namesrvAddr instead, or a DNS name that resolves to all of them";
 inline constexpr RejectedKey kRejectedBrokerKeys[] = {
     {"allowRecallWhenBrokerNotWriteable", "true",
      "brokerPermission does not block recalls in OrbitMQ: set recallMessageEnable=false to reject them"},

@@ -110,7 +110,18 @@ Status CheckReplication(const BrokerOptions& options) {
   return {};
 }
 
+Status ResolveNameservers(BrokerOptions& options) {
+  std::string& list = options.namesrv_addr;
+  const std::string& embedded = options.embedded_namesrv_addr;
+  if (!embedded.empty() && std::ranges::count(Split(list, ';'), embedded) == 0)
+    list = list.empty() ? embedded : StrCat(embedded, ";", list);
+  if (list.empty()) return {};
+  const auto parsed = ParseEndpoints(list);
+  return parsed.ok() ? Status() : parsed.status().Annotate("namesrvAddr");
+}
+
 Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) {
+  if (Status s = ResolveNameservers(options); !s.ok()) return s;
   if (options.broker_name.empty()) options.broker_name = identity.host_name;
   if (options.broker_name.empty()) options.broker_name = "DEFAULT_BROKER";
   if (options.broker_ip1.empty()) options.broker_ip1 = identity.ip;
@@ -155,11 +166,6 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   if (Status valid = CheckAdvertisedHost(options.broker_ip1); !valid.ok()) return valid.Annotate("brokerIP1");
   if (Status valid = CheckAdvertisedHost(options.broker_ip2); !valid.ok()) return valid.Annotate("brokerIP2");
   if (Status s = ResolveExternalAddress(options); !s.ok()) return s.Annotate("externalAddress");
-  if (!options.namesrv_addr.empty()) {
-    if (auto list = ParseEndpoints(options.namesrv_addr); !list.ok()) {
-      return list.status().Annotate("namesrvAddr");
-    }
-  }
   const int32_t record_max = options.max_message_size + static_cast<int32_t>(limits::kRecordOverheadBytesMax);
   if (options.mapped_file_size_commit_log < record_max) {
     return InvalidOption(

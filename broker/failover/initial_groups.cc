@@ -54,7 +54,7 @@ Status AddMissingSettings(const net::GroupSettings& settings, GroupTable& groups
 void InitialGroups::Begin(Task on_attempt) {
   CHECK_ON(deps_.loop);
   term_lifetime_.Renew();
-  pending_ = !deps_.nameservers.empty() && NeedsCopy();
+  pending_ = !context_.nameservers.endpoints().empty() && NeedsCopy();
   if (!pending_) return on_attempt();
   Spawn(deps_.loop, term_lifetime_.token(), Run(std::move(on_attempt)));
 }

@@ -75,7 +75,7 @@ std::string_view Readiness::WhyNotInSync() const {
   if (elected_ == nullptr) {
     if (joined_) return {};
     // With haMasterAddress and no NameServer, the slave does not know where to send the query.
-    if (deps.nameservers.empty()) return {};
+    if (context_.nameservers.endpoints().empty()) return {};
     return master_log_end_ && deps.store.watermarks().appended >= *master_log_end_ ? std::string_view()
                                                                                    : kBehind;
   }

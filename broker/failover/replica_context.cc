@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
 
 #include "remoting/rpc/format_levels.h"
 #include "store/api/store_files.h"
@@ -24,15 +25,23 @@ Duration ConnectTimeoutOf(const BrokerOptions& options) {
 ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
     : deps(std::move(dependencies)),
       role(deps),
+      nameservers({deps.env, deps.loop, deps.options,
+                   [this](const Endpoint& nameserver) { return publisher.IsRegisteredWith(nameserver); },
+                   [this](const std::vector<Endpoint>& current) {
+                     resolver.SetNamesrvs(current);
+                     publisher.SetNameservers(current);
+                     replicas.PollSoon();
+                   }}),
       rpc(net::RpcClient::New(
           deps.env,
           {.connect_timeout = ConnectTimeoutOf(*deps.options.Get()),
            .backoff_max = kNameserverBackOffMax,
            .tls = deps.tls,
+           .host_name_of = [this](const Endpoint& to) { return nameservers.HostNameOf(to); },
            .sign = net::WithSenderLevels(deps.env.identity().release, &deps.format_level,
                                          net::ServerSignerOf(deps.options.Get()->access))},
           deps.loop)),
-      resolver({deps.env, deps.loop, *rpc, deps.nameservers}),
+      resolver({deps.env, deps.loop, *rpc, nameservers.endpoints()}),
       replicas({deps.env, deps.loop, deps.options, deps.identity, *rpc, resolver}),
       routes({deps.env, deps.loop, resolver}),
       tables({deps.env, deps.loop, deps.worker, *rpc, deps.tables, deps.topics, deps.offsets, deps.services,
@@ -40,7 +49,7 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
       cluster_tables({deps.env, deps.worker, *rpc, deps.identity, deps.users, deps.quotas,
                       deps.options.Get()->access.enforced(),
                       store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kRestored)}),
-      publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, deps.nameservers,
+      publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, nameservers.endpoints(),
                  [this](const MasterAddresses& master) {
                    deps.ha.SetMaster(master.ha);
                    replicas.OnRegistrationResponse(master);
@@ -60,8 +69,14 @@ void ReplicaContext::SyncTablesNow() {
   deps.loop.Post(lifetime_.Guard([this] { tables.SyncNow(); }));
 }
 
+void ReplicaContext::OptionsChanged() {
+  deps.loop.Post(lifetime_.Guard([this] { nameservers.Refresh(); }));
+  publisher.RegisterSoon();
+}
+
 void ReplicaContext::Stop() {
   CHECK_ON(deps.loop);
+  nameservers.Stop();
   policy->Stop();
   replicas.Stop();
   tables.Stop();

@@ -6,6 +6,7 @@
 #include "broker/failover/cluster_tables.h"
 #include "broker/failover/role_machine.h"
 #include "broker/failover/role_policy.h"
+#include "broker/routing/nameserver_list.h"
 #include "broker/routing/route_publisher.h"
 #include "broker/routing/topic_routes.h"
 #include "broker/standby/pull_redirector.h"
@@ -24,11 +25,14 @@ struct ReplicaContext final {
 
   // On a slave, copies the master's tables immediately. Threads: any.
   void SyncTablesNow();
+  // Registers again, with the NameServers that the options now name. Threads: any.
+  void OptionsChanged();
   // Stops following the master, and stops the master services.
   void Stop();
 
   const ReplicaDependencies deps;
   RoleMachine role;
+  NameserverList nameservers;
   const std::unique_ptr<net::RpcClient> rpc;
   net::RouteResolver resolver;
   ReplicaGroup replicas;

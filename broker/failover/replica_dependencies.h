@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <vector>
 
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
@@ -25,7 +24,6 @@ struct ReplicaDependencies {
   Executor& disk;    // Writes files.
   SnapshotCell<BrokerOptions>& options;
   const BrokerIdentity& identity;
-  std::vector<Endpoint> nameservers;
   std::shared_ptr<net::TlsContext> tls;  // For outgoing connections; may be null.
   const TableList& tables;
   TopicTable& topics;

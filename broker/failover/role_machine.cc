@@ -31,7 +31,7 @@ RoleView::State ViewStateOf(RoleState state) {
 // NameServers it cannot discover another master, so it leads immediately.
 RoleState InitialState(const ReplicaDependencies& deps) {
   if (deps.options.Get()->broker_role == BrokerRole::kSlave) return RoleState::kSlave;
-  return deps.nameservers.empty() ? RoleState::kMaster : RoleState::kStarting;
+  return deps.options.Get()->namesrv_addr.empty() ? RoleState::kMaster : RoleState::kStarting;
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ StaticRole::StaticRole(ReplicaContext& context, PromotionTime& promotion_time)
       RequestCode::kNotifyMinBrokerIdChange,
       lifetime_.Guard([this](const net::RpcClient::Incoming& incoming) {
         // Brokers are also connected, but only NameServers are trusted for group membership.
-        if (std::ranges::count(deps_.nameservers, incoming.from) == 0) return;
+        if (std::ranges::count(context_.nameservers.endpoints(), incoming.from) == 0) return;
         const auto header =
             proto::DecodeHeader<proto::NotifyMinBrokerIdChangeRequestHeader>(incoming.command);
         if (header.ok()) context_.replicas.MinIdChanged(*header);

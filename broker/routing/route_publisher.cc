@@ -71,7 +71,7 @@ RoutePublisher::RoutePublisher(Dependencies deps)
                    return Progress::kIdle;
                  }),
       topics_changed_task_(deps_.loop, [this] { return RegisterChangedTopics(); }) {
-  for (const Endpoint& endpoint : deps_.nameservers) targets_.emplace_back().endpoint = endpoint;
+  for (const Endpoint& endpoint : deps_.nameservers) AddTarget(endpoint);
   deps_.rpc.OnConnectionClosed(
       lifetime_.Guard([this](const Endpoint& endpoint) { ConnectionClosed(endpoint); }));
 }
@@ -79,7 +79,7 @@ RoutePublisher::RoutePublisher(Dependencies deps)
 void RoutePublisher::Start(Completion<Done> first) {
   CHECK_ON(deps_.loop);
   started_ = true;
-  if (!AddRound(std::move(first))) return;
+  AddRound(std::move(first));
   Tick();
   if (deps_.options.Get()->enable_slave_acting_master) Heartbeat();
 }
@@ -101,14 +101,69 @@ void RoutePublisher::Publish(Completion<Done> done) {
   if (AddRound(std::move(done))) RegisterAll();
 }
 
+void RoutePublisher::SetNameservers(std::vector<Endpoint> nameservers) {
+  CHECK_ON(deps_.loop);
+  if (unregistering_) return;
+  deps_.nameservers = std::move(nameservers);
+  for (const Endpoint& endpoint : deps_.nameservers) AddTarget(endpoint);
+  for (size_t i = 0; i < targets_.size(); ++i) {
+    if (!targets_[i].registered) RemoveTargetIfUnlisted(i);
+  }
+  list_lifetime_.Renew();
+  if (!started_) return;
+  Publish(list_lifetime_.Guard([this](const Result<Done>& published) {
+    if (!published.ok()) return;
+    for (size_t i = 0; i < targets_.size(); ++i) RemoveTargetIfUnlisted(i);
+  }));
+}
+
+bool RoutePublisher::IsRegisteredWith(const Endpoint& nameserver) const {
+  const auto target = std::ranges::find(targets_, nameserver, &Target::endpoint);
+  return target != targets_.end() && target->registered && !target->last_attempt_failed;
+}
+
+void RoutePublisher::AddTarget(const Endpoint& endpoint) {
+  const auto known = std::ranges::find(targets_, endpoint, &Target::endpoint);
+  if (known != targets_.end()) {
+    known->removed = false;
+    return;
+  }
+  const auto unused = std::ranges::find_if(
+      targets_, [](const Target& target) { return target.removed && !target.in_flight; });
+  Target& target = unused == targets_.end() ? targets_.emplace_back() : (*unused = Target());
+  target.endpoint = endpoint;
+}
+
+void RoutePublisher::RemoveTargetIfUnlisted(size_t index) {
+  Target& target = targets_[index];
+  if (unregistering_ || target.removed || std::ranges::count(deps_.nameservers, target.endpoint) > 0) return;
+  target.removed = true;
+  target.registered = false;
+  // Before Start, the connection has no registration, but may carry the search for another master.
+  if (!started_) return;
+  deps_.rpc.CloseConnection(target.endpoint);
+  // Rounds that wait for this NameServer wait for the others instead.
+  auto rounds = std::exchange(target.current_rounds, {});
+  for (auto& round : std::exchange(target.next_rounds, {})) rounds.push_back(std::move(round));
+  AddRound([rounds](const Result<Done>& ended) {
+    if (ended.ok()) EndRounds(rounds);
+  });
+  // One of the others may be the same NameServer, which drops the broker along with the connection.
+  for (size_t i = 0; i < targets_.size(); ++i) RetrySoon(i);
+}
+
 // Returns false if there are no NameServers to wait for.
 bool RoutePublisher::AddRound(Completion<Done> done) {
   if (targets_.empty()) {
     if (done) done(Done{});
     return false;
   }
-  const auto round = std::make_shared<Round>(Round{targets_.size(), std::move(done)});
-  for (Target& target : targets_) target.next_rounds.push_back(round);
+  const auto round = std::make_shared<Round>(Round{0, std::move(done)});
+  for (Target& target : targets_) {
+    if (target.removed) continue;
+    ++round->responses_left;
+    target.next_rounds.push_back(round);
+  }
   return true;
 }
 
@@ -211,6 +266,7 @@ void RoutePublisher::Register(size_t index) {
   CHECK_ON(deps_.loop);
   if (!started_) return;  // Clients must not find this broker yet.
   Target& target = targets_[index];
+  if (target.removed) return;
   if (target.in_flight) {
     target.register_again = true;
     return;
@@ -272,6 +328,7 @@ void RoutePublisher::QueryVersion(size_t index) {
 
 void RoutePublisher::SendNext(size_t index, const std::shared_ptr<Registration>& registration) {
   Target& target = targets_[index];
+  if (target.removed) return RegistrationEnded(index);
   // The NameServer's version is unknown until all parts have been sent.
   target.sent_version.reset();
   const auto options = deps_.options.Get();
@@ -297,6 +354,7 @@ void RoutePublisher::SendNext(size_t index, const std::shared_ptr<Registration>&
 void RoutePublisher::OnRegistrationResponse(size_t index, Result<proto::Command> reply) {
   CHECK_ON(deps_.loop);
   Target& target = targets_[index];
+  if (target.removed) return RegistrationEnded(index);
   const Status status = net::AnnotateNamesrvError(
       target.endpoint, reply.ok() ? proto::StatusFromResponse(*reply) : reply.status());
   if (status.ok()) {
@@ -330,7 +388,11 @@ void RoutePublisher::RegistrationEnded(size_t index) {
   const auto ended = std::move(target.current_rounds);
   target.current_rounds.clear();
   if (target.register_again && !unregistering_) Register(index);
-  for (const auto& round : ended) {
+  EndRounds(ended);
+}
+
+void RoutePublisher::EndRounds(const std::vector<std::shared_ptr<Round>>& rounds) {
+  for (const auto& round : rounds) {
     if (--round->responses_left == 0 && round->done) round->done(Done{});
   }
 }
@@ -384,7 +446,6 @@ void RoutePublisher::Unregister(Duration timeout, Completion<Done> done) {
   heartbeat_.Cancel();
   for (Target& target : targets_) target.retry.Cancel();
   auto state = std::make_shared<Unregistration>();
-  state->responses_left = targets_.size();
   state->done = std::move(done);
   if (targets_.empty()) return state->Finish();
   proto::UnRegisterBrokerRequestHeader header;
@@ -394,6 +455,8 @@ void RoutePublisher::Unregister(Duration timeout, Completion<Done> done) {
   header.broker_id = deps_.options.Get()->broker_id;
   state->timer = deps_.loop.PostAt(deps_.env.clock().Monotonic() + timeout, [state] { state->Finish(); });
   for (const Target& target : targets_) {
+    if (target.removed) continue;
+    ++state->responses_left;
     proto::Command command = proto::MakeRequest(proto::RequestCode::kUnregisterBroker, header);
     deps_.rpc.Call(target.endpoint, std::move(command), timeout, [state](Result<proto::Command>) {
       if (--state->responses_left == 0) state->Finish();

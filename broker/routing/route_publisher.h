@@ -68,6 +68,12 @@ class RoutePublisher final {
   // Registers again, or starts registering if Start has not been called. Calls `done` on the loop once the
   // registration has succeeded or failed on every NameServer.
   void Publish(Completion<Done> done);
+  // Replaces the NameServers; the list must not be empty. A former one drops the broker when its connection
+  // is closed. That happens only after the new ones have had a registration, because it may be one of them
+  // under another address. Threads: the loop.
+  void SetNameservers(std::vector<Endpoint> nameservers);
+  // Whether the last registration with this NameServer succeeded. Threads: the loop.
+  bool IsRegisteredWith(const Endpoint& nameserver) const;
   // Stops registering and unregisters the broker. Calls `done` once every NameServer has responded or
   // `timeout` has elapsed.
   void Unregister(Duration timeout, Completion<Done> done);
@@ -86,6 +92,7 @@ class RoutePublisher final {
     Timer retry;
     bool retry_scheduled = false;
     Duration retry_backoff{0};
+    bool removed = false;  // Callbacks hold indexes, so the element stays until it is reused.
     bool in_flight = false;
     bool register_again = false;
     bool registered = false;
@@ -97,6 +104,9 @@ class RoutePublisher final {
     std::vector<std::shared_ptr<Round>> next_rounds;     // Rounds waiting for the next registration.
     std::vector<std::shared_ptr<Round>> current_rounds;  // Rounds waiting for the registration in flight.
   };
+  void AddTarget(const Endpoint& endpoint);
+  void RemoveTargetIfUnlisted(size_t index);
+  static void EndRounds(const std::vector<std::shared_ptr<Round>>& rounds);
   bool AddRound(Completion<Done> done);
   void RegisterAll();
   Progress RegisterChangedTopics();
@@ -134,6 +144,7 @@ class RoutePublisher final {
   MonoTime next_topic_registration_{};
   Timer topic_registration_;
   CoalescedTask topics_changed_task_;
+  Lifetime list_lifetime_;  // Renewed by SetNameservers.
   // Cancels the callbacks of calls that outlive this object.
   Lifetime lifetime_;
 };

@@ -90,6 +90,10 @@ class Network {
   // the host is unreachable or unknown.
   virtual void Connect(const Endpoint& to, Executor& on, Duration timeout,
                        Completion<std::unique_ptr<Connection>> done) = 0;
+  // Resolves the host to its IP addresses on another thread. Fails with kUnavailable if the host is unknown.
+  // `done` runs on `on`, which must be kIo, or not at all if that executor stops first.
+  using LookupHandler = UniqueFunction<void(Result<std::vector<std::string>>)>;
+  virtual void LookUp(const std::string& host, Executor& on, LookupHandler done) = 0;
   // Returns whether a Connect has started a DNS lookup of `host` that has not finished.
   virtual bool IsResolving(const std::string& /*host*/) const { return false; }
 };

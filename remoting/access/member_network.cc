@@ -265,6 +265,9 @@ class MemberNetwork final : public Network {
         });
   }
 
+  void LookUp(const std::string& host, Executor& on, LookupHandler done) override {
+    underlying_.LookUp(host, on, std::move(done));
+  }
   bool IsResolving(const std::string& host) const override { return underlying_.IsResolving(host); }
 
  private:

@@ -153,8 +153,10 @@ void ClientLink::OnConnected(Result<std::unique_ptr<Connection>> result) {
   ORBITMQ_CHECK(transport_ != nullptr, "the RPC client needs the network of an Env, without a wrapper");
   transport_->EnableFastKeepalive();
   liveness_ = {};
-  if (core_.options.tls != nullptr)
-    connection_ = WrapClientTls(core_.options.tls, std::move(connection_), to_.host);
+  if (const RpcClientOptions& options = core_.options; options.tls != nullptr) {
+    connection_ = WrapClientTls(options.tls, std::move(connection_),
+                                options.host_name_of ? options.host_name_of(to_) : to_.host);
+  }
   written_bytes_ = 0;
   partial_input_at_.reset();
   received_frame_ = false;

@@ -31,6 +31,9 @@ struct RpcClientOptions {
   // Limit on the total size of unsent requests. Above it, calls fail with kBusy.
   size_t in_flight_bytes_max = limits::kClientBytesInFlightMax;
   std::shared_ptr<TlsContext> tls = {};  // Null = plain text. The context verifies host names.
+  // Returns the name that the certificate at an endpoint must have, for a caller that resolves host names
+  // itself. Runs on the loop. If null, the name is the endpoint's host.
+  std::function<std::string(const Endpoint& to)> host_name_of = {};
   proto::SerializeType serialize = proto::SerializeType::kJson;
   // Called for every request before it is encoded, including relayed ones. Runs on the sending thread, so
   // calls may be concurrent. If null, requests are sent unchanged.

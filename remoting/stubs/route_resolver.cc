@@ -83,6 +83,7 @@ struct RouteResolver::Query {
   Completion<Responses> done;  // Empty once the query has completed.
   std::string topic{};         // Set if the query is for a route.
   bool asks_all = true;
+  std::shared_ptr<const std::vector<Endpoint>> namesrvs{};
   size_t first = 0;  // NameServers are asked in order, starting at this index.
   size_t attempt_count = 0;
   std::set<size_t> pending{};  // Attempts.
@@ -199,13 +200,23 @@ void RouteResolver::MarkSuspect(const Endpoint& master) {
   suspects_[master.ToString()] = now + kSuspectFor;
 }
 
+void RouteResolver::SetNamesrvs(std::vector<Endpoint> namesrvs) {
+  const auto removed = [&namesrvs](const Endpoint& known) {
+    return std::ranges::count(namesrvs, known) == 0;
+  };
+  std::erase_if(silent_, removed);
+  std::erase_if(has_brokers_, removed);
+  namesrvs_ = std::make_shared<const std::vector<Endpoint>>(std::move(namesrvs));
+}
+
 void RouteResolver::Start(Query query) {
-  if (deps_.namesrvs.empty()) {
+  if (namesrvs_->empty()) {
     deps_.loop.Post(lifetime_.Guard([done = std::move(query.done)]() mutable {
       done(Status(StatusCode::kFailedPrecondition, "no NameServer is configured"));
     }));
     return;
   }
+  query.namesrvs = namesrvs_;
   query.first = preferred_;
   if (BugInjected(Bug::kTrustOneNamesrv)) query.asks_all = false;
   const auto shared = std::make_shared<Query>(std::move(query));
@@ -218,14 +229,14 @@ void RouteResolver::Start(Query query) {
 
 void RouteResolver::AskRemaining(const QueryPtr& query) {
   query->asks_all = true;
-  while (query->attempt_count < deps_.namesrvs.size()) AskNext(query);
+  while (query->attempt_count < query->namesrvs->size()) AskNext(query);
 }
 
 void RouteResolver::AskNext(const QueryPtr& query) {
   const size_t attempt = query->attempt_count++;
   query->pending.insert(attempt);
   query->timer.Cancel();
-  if (!query->asks_all && query->attempt_count < deps_.namesrvs.size()) {
+  if (!query->asks_all && query->attempt_count < query->namesrvs->size()) {
     query->timer = deps_.loop.PostAt(Now() + deps_.slow_after, lifetime_.Guard([this, query] {
       if (query->done) AskNext(query);
     }));
@@ -243,7 +254,7 @@ void RouteResolver::AskNext(const QueryPtr& query) {
 }
 
 const Endpoint& RouteResolver::NamesrvOf(const Query& query, size_t attempt) const {
-  return deps_.namesrvs[(query.first + attempt) % deps_.namesrvs.size()];
+  return (*query.namesrvs)[(query.first + attempt) % query.namesrvs->size()];
 }
 
 void RouteResolver::OnReply(const QueryPtr& query, size_t attempt, Result<Response> reply) {
@@ -262,9 +273,8 @@ void RouteResolver::OnReply(const QueryPtr& query, size_t attempt, Result<Respon
   if (answer && !query->asks_all) {
     // Asking all of them about every missing topic would multiply the polls for topics that do not exist yet.
     const bool may_be_empty = !reply.ok() && !has_brokers_.contains(namesrv);
-    if (may_be_empty)
-      preferred_ =
-          (query->first + attempt) % deps_.namesrvs.size();  // It has responded, unlike those before it.
+    // It has responded, unlike those before it.
+    if (may_be_empty) preferred_ = (query->first + attempt) % query->namesrvs->size();
     if (may_be_empty || LacksRingMember(query->topic, reply)) AskRemaining(query);
   }
   query->answered = query->answered || answer;
@@ -276,7 +286,7 @@ void RouteResolver::OnReply(const QueryPtr& query, size_t attempt, Result<Respon
   // Sends are waiting for the new master.
   if (election && !query->topic.empty()) return Finish(*query);
   if (query->answered) return query->asks_all ? FinishOrWait(query) : Finish(*query);
-  if (query->attempt_count < deps_.namesrvs.size()) return AskNext(query);
+  if (query->attempt_count < query->namesrvs->size()) return AskNext(query);
   if (query->pending.empty()) Finish(*query);
 }
 
@@ -299,7 +309,7 @@ void RouteResolver::Finish(Query& query) {
       return std::tuple(entry.second.wire_code() >= 0, entry.second.code() == StatusCode::kNotFound,
                         entry.first);
     });
-    if (query.answered && !query.asks_all) preferred_ = (query.first + attempt) % deps_.namesrvs.size();
+    if (query.answered && !query.asks_all) preferred_ = (query.first + attempt) % query.namesrvs->size();
     return done(deps_.annotate != nullptr ? deps_.annotate(NamesrvOf(query, attempt), error) : error);
   }
   // On a tie the earliest attempt wins, so that the preferred NameServer does not change needlessly.
@@ -307,7 +317,7 @@ void RouteResolver::Finish(Query& query) {
     return std::pair(RankOf(a), b.attempt) > std::pair(RankOf(b), a.attempt);
   });
   const size_t best = query.responses.front().attempt;
-  if (best > 0) preferred_ = (query.first + best) % deps_.namesrvs.size();
+  if (best > 0) preferred_ = (query.first + best) % query.namesrvs->size();
   done(std::move(query.responses));
 }
 

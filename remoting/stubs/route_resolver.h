@@ -59,7 +59,9 @@ class RouteResolver final {
     Status (*annotate)(const Endpoint& namesrv, const Status& error) = nullptr;
   };
 
-  explicit RouteResolver(Dependencies deps) : deps_(std::move(deps)), preferred_(deps_.preferred) {}
+  explicit RouteResolver(Dependencies deps) : deps_(std::move(deps)), preferred_(deps_.preferred) {
+    SetNamesrvs(deps_.namesrvs);
+  }
   RouteResolver(const RouteResolver&) = delete;
   RouteResolver& operator=(const RouteResolver&) = delete;
 
@@ -82,7 +84,10 @@ class RouteResolver final {
   void MarkSuspect(const Endpoint& master);
   // Whether a NameServer has reported that this replica group's master is elected.
   bool HasElectedMaster(const std::string& broker_name) const { return latest_epochs_.contains(broker_name); }
-  const std::vector<Endpoint>& namesrvs() const { return deps_.namesrvs; }
+  // Replaces the NameServers. Lookups in progress continue with the previous ones.
+  void SetNamesrvs(std::vector<Endpoint> namesrvs);
+  // The reference is valid until the next SetNamesrvs.
+  const std::vector<Endpoint>& namesrvs() const { return *namesrvs_; }
   // The NameServers for which lookups do not wait, because they have not responded since one gave up on them.
   const std::set<Endpoint>& silent() const { return silent_; }
 
@@ -136,7 +141,8 @@ class RouteResolver final {
   MonoTime Now() const { return deps_.env.clock().Monotonic(); }
 
   const Dependencies deps_;
-  size_t preferred_;  // Index into Dependencies::namesrvs.
+  std::shared_ptr<const std::vector<Endpoint>> namesrvs_;
+  size_t preferred_;  // Index into namesrvs_, modulo its size.
   std::set<Endpoint> silent_;
   std::set<Endpoint> has_brokers_;  // The NameServers that have listed a broker since their last failure.
   std::map<std::string, LatestEpoch> latest_epochs_;                // Keyed by broker name.

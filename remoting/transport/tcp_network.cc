@@ -382,6 +382,19 @@ class TcpNetwork final : public Network {
     });
   }
 
+  void LookUp(const std::string& host, Executor& on, LookupHandler done) override {
+    const auto& mailbox = LoopOf(on).mailbox();
+    auto report = [mailbox, done = std::move(done)](Result<SocketAddresses> found) mutable {
+      mailbox->Post([done = std::move(done), found = std::move(found)]() mutable {
+        if (!found.ok()) return done(found.status());
+        std::vector<std::string> hosts;
+        for (const SocketAddress& address : *found) hosts.push_back(EndpointOf(address.get()).host);
+        done(std::move(hosts));
+      });
+    };
+    resolver_.Resolve({host, mailbox, std::move(report)});
+  }
+
   bool IsResolving(const std::string& host) const override { return resolver_.IsResolving(host); }
 
  private:

@@ -100,6 +100,9 @@ class TlsNetwork final : public Network {
                         });
   }
 
+  void LookUp(const std::string& host, Executor& on, LookupHandler done) override {
+    underlying_.LookUp(host, on, std::move(done));
+  }
   bool IsResolving(const std::string& host) const override { return underlying_.IsResolving(host); }
 
  private:

@@ -11,6 +11,7 @@ import sys
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from harness import Sandbox, acked, case, free_ports, replicas, run_cases, until, wire
+from harness.certificates import make_certificates
 from scripts_test import TIMEOUT, Site
 
 TOPIC = "samples"
@@ -180,6 +181,25 @@ def single_name_server_is_replaced_via_dns(site):
     sandbox.await_route(f"127.0.0.2:{port}", TOPIC)
     assert acked(by_name("send", "first=10", "count=10")) == set(range(10, 20))
     sandbox.receive(f"127.0.0.2:{port}", TOPIC, "all", range(20))
+
+
+@case
+def host_name_stands_for_all_its_addresses(site):
+    """The broker connects to each address, but checks the certificates against the name."""
+    sandbox, port, hosts, keys = site.sandbox, free_ports(1), site.workdir / "hosts", site.workdir / "keys"
+    make_certificates(str(keys), signed={"server": "DNS:namesrv.example.org"})
+    addresses = ("127.0.0.2", "127.0.0.3")
+    hosts.write_text("".join(f"{address} namesrv.example.org\n" for address in addresses))
+    for address in addresses:
+        sandbox.namesrv(port, [f"bindAddress={address}", f"kvConfigPath={site.workdir}/{address}.json",
+                               f"tls.server.certPath={keys}/server.pem",
+                               f"tls.server.keyPath={keys}/server.key"])
+    sandbox.start(*mounting(hosts, "/etc/hosts"), sandbox.broker_program, "-n", f"namesrv.example.org:{port}",
+                  "--data-dir", site.workdir / "data", "--set",
+                  "brokerName=a,listenPort=0,bindAddress=127.0.0.1,brokerIP1=127.0.0.1,tls.enable=true,"
+                  f"tls.client.authServer=true,tls.client.trustCertPath={keys}/ca.pem").await_boot()
+    for address in addresses:
+        sandbox.await_route(f"{address}:{port}", "a")
 
 
 @case

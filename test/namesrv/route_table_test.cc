@@ -71,6 +71,15 @@ TEST_F(RouteTableTest, Register_Master_IsRouted) {
   EXPECT_FALSE(Route("T3"));
 }
 
+TEST_F(RouteTableTest, Register_SlaveOverTwoConnections_LearnsItsMasterOnBoth) {
+  table_.Register(Report(), At(0));
+  BrokerRegistration slave = Report("b0", 1, "10.0.0.2:10911");
+  for (const uint64_t peer : {3, 2}) {
+    slave.peer = peer;
+    EXPECT_EQ(table_.Register(slave, At(1)).master_addr, "10.0.0.1:10911");
+  }
+}
+
 BrokerRegistration StrayReport(BrokerId id = 0) {
   BrokerRegistration stray = Report("b0", id, "10.0.0.7:10911");
   stray.cluster = "other";

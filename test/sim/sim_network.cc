@@ -167,6 +167,16 @@ class SimHostNetwork final : public Network {
     on.PostAt(network_.scheduler_.now() + after, std::move(finish)).Detach();
   }
 
+  void LookUp(const std::string& host, Executor& on, LookupHandler done) override {
+    const auto records = network_.dns_records_.find(host);
+    std::vector<std::string> hosts{network_.Resolve(host_, host)};
+    if (records != network_.dns_records_.end()) hosts = records->second;
+    on.Post([hosts, done = std::move(done)]() mutable {
+      if (hosts.empty()) return done(Status(StatusCode::kUnavailable, "unknown host"));
+      done(hosts);
+    });
+  }
+
  private:
   SimNetwork& network_;
   std::string host_;
@@ -183,6 +193,8 @@ std::unique_ptr<Network> SimNetwork::NewView(const std::string& host, const std:
 
 std::string SimNetwork::Resolve(const std::string& own_host, const std::string& name) const {
   if (name == "127.0.0.1" || name == "localhost" || name == "::1") return own_host;
+  const auto records = dns_records_.find(name);
+  if (records != dns_records_.end() && !records->second.empty()) return records->second.front();
   const auto it = names_.find(name);
   return it == names_.end() ? name : it->second;
 }

@@ -39,6 +39,10 @@ class SimNetwork final {
   // Creates the Network of one process incarnation. `host` is its address ("10.0.0.1"); `name` resolves to
   // it.
   std::unique_ptr<Network> NewView(const std::string& host, const std::string& name);
+  // Makes `name` resolve to these addresses. A connection to the name uses the first.
+  void SetDnsRecords(const std::string& name, std::vector<std::string> hosts) {
+    dns_records_[name] = std::move(hosts);
+  }
   // Resets all connections of a killed host and frees its ports. The host's objects get no more callbacks.
   void KillHost(const std::string& host);
 
@@ -96,6 +100,7 @@ class SimNetwork final {
   Random random_;
   Counters counters_;
   std::map<std::string, std::string> names_;  // Host name -> address.
+  std::map<std::string, std::vector<std::string>> dns_records_;
   std::map<Endpoint, std::shared_ptr<Acceptor>> acceptors_;
   std::set<std::pair<std::string, std::string>> blocked_;
   std::set<std::string> blackholed_addresses_;

@@ -53,6 +53,11 @@ class RegistrationTest : public BrokerFixture {
     return scheduler_.now() - start;
   }
 
+  proto::Command Update(std::string settings) {
+    return caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, std::move(settings));
+  }
+  bool Routed(const std::string& nameserver) { return Route(nameserver, "TBW102") == ResponseCode::kSuccess; }
+
   std::unique_ptr<Caller> tool_ = NewCaller("tool", "10.0.0.9");
 };
 
@@ -224,6 +229,76 @@ TEST_F(RegistrationTest, NameServerIsDown_IsRetriedAboutOncePerSecond) {
   const uint64_t attempts = network_.counters().connects - before;
   EXPECT_LE(attempts, 80u);
   EXPECT_GE(attempts, 30u);
+}
+
+TEST_F(RegistrationTest, HostNameWithTwoAddresses_RegistersAtBoth) {
+  const NamesrvProcess first(scheduler_, network_, log_, kFirst);
+  const NamesrvProcess second(scheduler_, network_, log_, kSecond);
+  network_.SetDnsRecords("ns", {kFirst, "fd00::1", kSecond});
+  Start(WithNameServers("ns:9876"));
+  Run(milliseconds(500));
+  EXPECT_TRUE(Routed(kFirst) && Routed(kSecond));
+  EXPECT_FALSE(Logged("fd00::1"));
+  Stop();
+  EXPECT_FALSE(Routed(kFirst) || Routed(kSecond));
+}
+
+TEST_F(RegistrationTest, HostNameGainsAnAddress_RegistersThereAndKeepsItsRoutes) {
+  const NamesrvProcess first(scheduler_, network_, log_, kFirst);
+  const NamesrvProcess second(scheduler_, network_, log_, kSecond);
+  network_.SetDnsRecords("ns", {kFirst});
+  Start(WithNameServers("ns:9876"));
+  Run(seconds(1));
+  network_.SetDnsRecords("ns", {kFirst, kSecond});
+  for (int i = 0; i < 600; ++i, Run(milliseconds(20))) ASSERT_TRUE(Routed(kFirst)) << i;
+  EXPECT_TRUE(Routed(kSecond));
+}
+
+TEST_F(RegistrationTest, AddressLeavesDns_IsUsedUntilItsNameServerStops) {
+  const NamesrvProcess first(scheduler_, network_, log_, kFirst);
+  NamesrvProcess second(scheduler_, network_, log_, kSecond);
+  network_.SetDnsRecords("ns", {kFirst, kSecond});
+  Start(WithNameServers("ns:9876"));
+  Run(seconds(1));
+  for (const auto& records : {std::vector<std::string>(), std::vector<std::string>{kFirst}}) {
+    network_.SetDnsRecords("ns", records);
+    Run(seconds(25));
+    EXPECT_TRUE(Routed(kFirst) && Routed(kSecond));
+  }
+  second.Kill();
+  Run(seconds(25));
+  second.Start();
+  Run(seconds(25));
+  EXPECT_TRUE(Routed(kFirst));
+  EXPECT_FALSE(Routed(kSecond));
+}
+
+TEST_F(RegistrationTest, NamesrvAddr_Changed_MovesTheRegistration) {
+  const NamesrvProcess first(scheduler_, network_, log_, kFirst);
+  NamesrvProcess second(scheduler_, network_, log_, kSecond);
+  Start();
+  for (const std::string listed : {kFirst, kSecond, kFirst, kSecond}) {
+    ASSERT_EQ(Update(StrCat("namesrvAddr=", listed, ":9876")).code, ResponseCode::kSuccess);
+    Run(seconds(2));
+    EXPECT_EQ(Routed(kFirst), listed == kFirst);
+    EXPECT_EQ(Routed(kSecond), listed == kSecond);
+  }
+  for (const char* invalid : {"namesrvAddr=", "namesrvAddr=nowhere"})
+    EXPECT_EQ(Update(invalid).code, ResponseCode::kSystemError) << invalid;
+  Run(seconds(200));
+  EXPECT_TRUE(Routed(kSecond)) << "the registration must be renewed periodically";
+}
+
+TEST_F(RegistrationTest, NamesrvAddr_ChangedOnAStandaloneBroker_KeepsItsOwnNameServer) {
+  const NamesrvProcess first(scheduler_, network_, log_, kFirst);
+  const NamesrvProcess second(scheduler_, network_, log_, kSecond);
+  BrokerOptions options = Options();
+  options.embedded_namesrv_addr = "10.0.1.1:9876";
+  Start(options);
+  Run(seconds(1));
+  ASSERT_EQ(Update("namesrvAddr=10.0.1.2:9876").code, ResponseCode::kSuccess);
+  Run(seconds(2));
+  EXPECT_TRUE(Routed(kFirst) && Routed(kSecond));
 }
 
 }  // namespace
