@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/admin/ha_admin.h"
+#include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
 #include "common/base/limits.h"
 #include "common/base/strings.h"
@@ -55,20 +56,6 @@ bool Contains(const std::vector<std::string>& keys, std::string_view key) {
 
 bool SetsRole(const ConfigEntry& entry) { return entry.key == "brokerRole" || entry.key == "brokerId"; }
 
-// Completes and checks a new namesrvAddr. Whoever chooses the NameServers receives requests that are signed
-// with the cluster key, and can send a slave to another master.
-Status AdmitAddressChange(const net::ServerRequest& request, const BrokerOptions& before,
-                          BrokerOptions& options) {
-  if (Status resolved = ResolveNameservers(options); !resolved.ok()) return resolved;
-  if (options.namesrv_addr == before.namesrv_addr) return {};
-  if (options.namesrv_addr.empty())
-    return {StatusCode::kInvalidArgument,
-            "namesrvAddr: cannot become empty while running; name a NameServer"};
-  if (options.access.enforced() && request.principal() != nullptr && !request.principal()->is_super_user())
-    return {StatusCode::kPermissionDenied, "only a super user may change addresses"};
-  return {};
-}
-
 // Whether the log identified by discardedLogEnd has been discarded: this slave's own log or, on a master,
 // that of a slave that is now replicating.
 bool DivergedLogDiscarded(const HaStatus& status) {
@@ -112,6 +99,43 @@ bool BrokerAdmin::AdmitUpdate(net::ServerRequest& request, std::span<const Confi
   return true;
 }
 
+ConfigReport BrokerAdmin::ApplyUpdate(const net::ServerRequest& request, std::vector<ConfigEntry>& entries,
+                                      BrokerOptions& options) const {
+  const auto error = [](std::string_view text) {
+    ConfigReport failed;
+    failed.errors.emplace_back(text);
+    return failed;
+  };
+  const std::string previous_nameservers = options.namesrv_addr;
+  const auto moved = Readvertise(deps_.identity, entries, options);
+  if (!moved.ok()) return error(moved.status().text());
+  ConfigReport report = ApplyConfig(BindBrokerOptions(options), entries, ApplyMode::kReload);
+  if (!report.errors.empty()) return report;
+  if (Status resolved = ResolveNameservers(options); !resolved.ok()) return error(resolved.text());
+  const bool other_nameservers = options.namesrv_addr != previous_nameservers;
+  if (other_nameservers && options.namesrv_addr.empty())
+    return error("namesrvAddr: cannot become empty while running; name a NameServer");
+  // The servers at these addresses receive requests that are signed with the cluster key or a password.
+  if ((other_nameservers || !moved->empty()) && options.access.enforced() && request.principal() != nullptr &&
+      !request.principal()->is_super_user())
+    return error("only a super user may change namesrvAddr, brokerIP1 or listenPort");
+  // Replicas and controllers know a broker by the address with which it started.
+  if (!options.readvertised_address.empty() && options.broker_role == BrokerRole::kSlave && moved->empty())
+    return error("brokerRole: brokerIP1 or listenPort has changed, so restart the broker with the new role");
+  if (moved->empty()) return report;
+  if (options.enable_controller_mode || options.broker_role != BrokerRole::kAsyncMaster ||
+      deps_.role_view.state() == RoleView::State::kSlave || options.total_replicas > 1 ||
+      !deps_.ha.status().replicas.empty()) {
+    return error(
+        StrCat(moved->front(),
+               ": cannot change while running with replicas or controllers; restart with the new value"));
+  }
+  report.changed.insert(report.changed.end(), moved->begin(), moved->end());
+  report.warnings.push_back(StrCat("effective only until restart: the broker advertises ",
+                                   options.readvertised_address, ", and listens where it did before"));
+  return report;
+}
+
 void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   auto entries = ParseProperties(request.command().body, "UPDATE_BROKER_CONFIG");
   if (!entries.ok()) return ReplyBadRequest(request, entries.status());
@@ -119,11 +143,8 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   deps_.retention.TakeEffect();
   const auto before = deps_.options.Get();
   BrokerOptions options = WithLevelDefaults(*before);
-  const auto bindings = BindBrokerOptions(options);
-  const ConfigReport report = ApplyConfig(bindings, *entries, ApplyMode::kReload);
+  const ConfigReport report = ApplyUpdate(request, *entries, options);
   if (Status applied = report.status(); !applied.ok()) return ReplyBadRequest(request, applied);
-  if (Status admitted = AdmitAddressChange(request, *before, options); !admitted.ok())
-    return ReplyBadRequest(request, admitted);
   // Apache's mqadmin sends one key at a time, so brokerId is missing. A master's ID is always 0.
   if (options.broker_role != before->broker_role && options.broker_role != BrokerRole::kSlave &&
       !Contains(report.changed, "brokerId")) {

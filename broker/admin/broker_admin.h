@@ -92,6 +92,10 @@ class BrokerAdmin final {
   };
   // Responds with an error and returns false if this broker may not apply such `entries` now.
   bool AdmitUpdate(net::ServerRequest& request, std::span<const ConfigEntry> entries);
+  // Like ApplyConfig, with the rules for a change of addresses. Removes the entries that must not be saved.
+  // After an error, `options` must be discarded.
+  ConfigReport ApplyUpdate(const net::ServerRequest& request, std::vector<ConfigEntry>& entries,
+                           BrokerOptions& options) const;
   // Passes a change of the RetentionTable on to the replica group, then responds.
   void ShareRetention(net::ServerRequest request, std::span<const ConfigEntry> entries, std::string remark,
                       Reason warning);

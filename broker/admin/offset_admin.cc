@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/config/advertised_address.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/stats_bodies.h"
@@ -153,7 +154,7 @@ void OffsetAdmin::AllConsumeStats(net::ServerRequest request) {
 
 proto::ConsumeStatsList OffsetAdmin::StatsOfAll(const proto::GetConsumeStatsInBrokerHeader& header) const {
   proto::ConsumeStatsList list;
-  list.broker_addr = deps_.identity.address;
+  list.broker_addr = PublishedAddress(*deps_.options.Get(), deps_.identity);
   for (const auto& [group, config] : deps_.groups.All().subscription_group_table) {
     std::vector<proto::ConsumeStats> group_stats;
     for (const std::string& name : TopicsOf(group)) {

@@ -2,6 +2,7 @@
 #include "broker/config/advertised_address.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "common/base/endpoint.h"
 #include "common/base/strings.h"
@@ -47,6 +48,36 @@ Status CheckAdvertisedHost(std::string_view host) {
 Endpoint AdvertisedEndpoint(const BrokerOptions& options, uint16_t port) {
   return {options.broker_ip1,
           options.advertised_port > 0 ? static_cast<uint16_t>(options.advertised_port) : port};
+}
+
+std::string PublishedAddress(const BrokerOptions& options, const BrokerIdentity& identity) {
+  return options.readvertised_address.empty() ? identity.address : options.readvertised_address;
+}
+
+Result<std::vector<std::string>> Readvertise(const BrokerIdentity& identity,
+                                             std::vector<ConfigEntry>& entries, BrokerOptions& options) {
+  const auto sets_address = [](const ConfigEntry& entry) {
+    return entry.key == "brokerIP1" || entry.key == "listenPort";
+  };
+  std::vector<ConfigEntry> taken;
+  std::ranges::copy_if(entries, std::back_inserter(taken), sets_address);
+  std::erase_if(entries, sets_address);
+  const int32_t previous_port = options.listen_port;
+  const ConfigReport report = ApplyConfig({BrokerOptionTable().Bind(options)}, taken, ApplyMode::kStart);
+  if (Status applied = report.status(); !applied.ok()) return applied;
+  if (report.changed.empty()) return report.changed;
+  if (Status valid = CheckAdvertisedHost(options.broker_ip1); !valid.ok()) return valid.Annotate("brokerIP1");
+  auto address = ParseEndpoint(PublishedAddress(options, identity));
+  if (!address.ok()) return address.status();
+  address->host = options.broker_ip1;
+  if (options.listen_port != previous_port) {
+    if (options.listen_port == 0)
+      return Status(StatusCode::kInvalidArgument, "listenPort: clients cannot connect to port 0");
+    address->port = static_cast<uint16_t>(options.listen_port);
+    options.advertised_port = 0;
+  }
+  options.readvertised_address = address->ToString();
+  return report.changed;
 }
 
 HostAddress StoreHostOf(const BrokerOptions& options, const ProcessIdentity& identity, uint16_t port) {

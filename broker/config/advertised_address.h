@@ -4,7 +4,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
 #include "common/base/endpoint.h"
 #include "common/env/env.h"
@@ -20,6 +22,16 @@ Status CheckAdvertisedHost(std::string_view host);
 
 // The address at which clients and other servers reach a broker that listens on `port`.
 Endpoint AdvertisedEndpoint(const BrokerOptions& options, uint16_t port);
+
+// The "host:port" under which the broker is registered. It is identity.address unless Readvertise has changed
+// it. Records and message ids keep the original address, as in Apache.
+std::string PublishedAddress(const BrokerOptions& options, const BrokerIdentity& identity);
+
+// Removes brokerIP1 and listenPort from the `entries` of a run-time update, so that they are never saved, and
+// makes them the published address in `options`. Testcontainers modules do this with Apache's broker, once
+// the container engine has chosen the published port. Returns the keys that changed, or kInvalidArgument.
+Result<std::vector<std::string>> Readvertise(const BrokerIdentity& identity,
+                                             std::vector<ConfigEntry>& entries, BrokerOptions& options);
 
 // The address stored in records and message ids by a broker that listens on `port`. These formats cannot hold
 // a host name, so if brokerIP1 is a host name, the machine's IP address is used instead. It is paired with

@@ -31,14 +31,17 @@ void AddNetwork(Rows& rows) {
            "for all of its addresses. If empty, $NAMESRV_ADDR is used if it is set."),
        TextOption<&B::broker_ip1>("brokerIP1", Reload::kNo,
                                   "IP address or host name advertised to clients. If empty, the host's first "
-                                  "non-loopback address is used."),
+                                  "non-loopback address is used. On a broker without replicas, a run-time "
+                                  "change lasts until the next restart."),
        TextOption<&B::broker_ip2>(
            "brokerIP2", Reload::kNo,
            "IP address or host name advertised to slaves for replication. If empty, brokerIP1 is used."),
        TextOption<&B::bind_address>("bindAddress", Reload::kNo, "Local address to listen on."),
-       IntOption<&B::listen_port>("listenPort", {0, 65535}, Reload::kNo,
-                                  "TCP port for client connections; 0 picks any free port. The broker also "
-                                  "listens on listenPort-2 if that port is free."),
+       IntOption<&B::listen_port>(
+           "listenPort", {0, 65535}, Reload::kNo,
+           "TCP port for client connections; 0 picks any free port. The broker also "
+           "listens on listenPort-2 if that port is free. On a broker without replicas, a run-time change "
+           "alters only the advertised port, until the next restart."),
        IntOption<&B::ha_listen_port>(
            "haListenPort", {0, 65535}, Reload::kNo,
            "TCP port for replication connections from slaves; 0 means listenPort+1."),
@@ -70,8 +73,13 @@ void AddNetwork(Rows& rows) {
                                  "Region name, stored in the MSG_REGION property of every message."),
        BoolOption<&B::trace_on>(
            "traceOn", Reload::kYes,
-           "Value of the TRACE_ON property that the broker adds to every message and send response."),
-       ClampedAsInApache(
+           "Value of the TRACE_ON property that the broker adds to every message and send response.")});
+}
+
+void AddConnections(Rows& rows) {
+  rows.insert(
+      rows.end(),
+      {ClampedAsInApache(
            {10'000, 60'000},
            MillisOption<&B::register_name_server_period>(
                "registerNameServerPeriod", {1000, 60'000}, Reload::kNo,
@@ -552,6 +560,7 @@ const OptionTable<BrokerOptions>& BrokerOptionTable() {
       [] {
         Rows rows;
         AddNetwork(rows);
+        AddConnections(rows);
         AddReplication(rows);
         AddInSyncReplicas(rows);
         AddStandby(rows);

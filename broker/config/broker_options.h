@@ -165,6 +165,8 @@ struct BrokerOptions {
   bool lmq_follows_level = false;
   // Not an option: the NameServer of --standalone, which ResolveNameservers adds to namesrv_addr.
   std::string embedded_namesrv_addr;
+  // Not an option: empty unless brokerIP1 or listenPort was changed at run time. See PublishedAddress.
+  std::string readvertised_address;
   // Not options; set by PrepareFormatLevel (level_defaults.h).
   bool started_empty = false;
   std::function<bool()> level_enables_lmq{};

@@ -61,7 +61,7 @@ void SplitBrainDetector::OnMemberGroup(const Endpoint& nameserver, const proto::
   }
   if (!suspected_master_.empty() && suspected_master_ != master)
     ProbeInBackground({.address = suspected_master_});
-  if (master.empty() || master == deps_.identity.address) {
+  if (master.empty() || deps_.replicas.IsOwnAddress(master)) {
     OnNoOtherMaster();
     return done(Done{});
   }

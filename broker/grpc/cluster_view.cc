@@ -205,12 +205,13 @@ TopicLayout ClusterView::LayoutOf(const proto::TopicRouteData& route,
     const auto count = [](bool allowed, int32_t declared) {
       return allowed ? std::clamp(declared, 0, limits::kQueuesPerTopicMax) : 0;
     };
-    layout.masters.push_back(
-        {.name = queues.broker_name,
-         .address = *endpoint,
-         .local = queues.broker_name == context_.identity.name && address == context_.identity.address,
-         .read_queues = count(perm::Readable(queues.perm), queues.read_queue_nums),
-         .write_queues = count(perm::Writable(queues.perm), queues.write_queue_nums)});
+    layout.masters.push_back({.name = queues.broker_name,
+                              .address = *endpoint,
+                              .local = queues.broker_name == context_.identity.name &&
+                                       (address == context_.identity.address ||
+                                        address == context_.options.Get()->readvertised_address),
+                              .read_queues = count(perm::Readable(queues.perm), queues.read_queue_nums),
+                              .write_queues = count(perm::Writable(queues.perm), queues.write_queue_nums)});
   }
   std::ranges::sort(layout.masters, {}, &TopicMaster::name);
   if (!route.order_topic_conf.value_or("").empty()) ApplyOrderConfig(layout);

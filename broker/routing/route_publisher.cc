@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/config/advertised_address.h"
 #include "common/base/crc32.h"
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
@@ -172,7 +173,7 @@ void RoutePublisher::Heartbeat() {
   const auto options = deps_.options.Get();
   proto::BrokerHeartbeatRequestHeader header;
   header.cluster_name = deps_.identity.cluster;
-  header.broker_addr = deps_.identity.address;
+  header.broker_addr = OwnAddress();
   header.broker_name = deps_.identity.name;
   header.broker_id = options->broker_id;
   header.heartbeat_timeout_mills = options->broker_not_active_timeout.count();
@@ -218,7 +219,7 @@ RoutePublisher::Registration RoutePublisher::MakeRegistration(const Target& targ
   }
   proto::RegisterBrokerRequestHeader header;
   header.broker_name = deps_.identity.name;
-  header.broker_addr = deps_.identity.address;
+  header.broker_addr = OwnAddress();
   header.cluster_name = deps_.identity.cluster;
   header.ha_server_addr = deps_.identity.ha_address;
   header.broker_id = options->broker_id;
@@ -295,6 +296,7 @@ void RoutePublisher::Send(size_t index) {
   ORBITMQ_CHECK(started_ && targets_[index].in_flight,
                 "nothing is registered before Start, and one registration is in flight at a time");
   const Target& target = targets_[index];
+  if (!target.sent_address.empty() && target.sent_address != OwnAddress()) return ReplaceAddress(index);
   // A slave learns its master's address from the reply to its registration.
   const bool master = deps_.options.Get()->broker_id == kMasterId;
   if (master && target.sent_in_parts && target.sent_version &&
@@ -304,12 +306,33 @@ void RoutePublisher::Send(size_t index) {
   SendNext(index, std::make_shared<Registration>(MakeRegistration(target)));
 }
 
+std::string RoutePublisher::OwnAddress() const {
+  return PublishedAddress(*deps_.options.Get(), deps_.identity);
+}
+
+// Unregisters the previous address, because the NameServer would close the connection when that registration
+// expires. It must come first, because Apache's NameServer 4.9 removes whichever broker has the id.
+void RoutePublisher::ReplaceAddress(size_t index) {
+  Target& target = targets_[index];
+  target.sent_version.reset();
+  proto::UnRegisterBrokerRequestHeader header;
+  header.broker_name = deps_.identity.name;
+  header.broker_addr = std::exchange(target.sent_address, {});
+  header.cluster_name = deps_.identity.cluster;
+  header.broker_id = deps_.options.Get()->broker_id;
+  deps_.rpc.Call(target.endpoint, proto::MakeRequest(proto::RequestCode::kUnregisterBroker, header),
+                 deps_.options.Get()->register_broker_timeout,
+                 lifetime_.Guard([this, index](const Result<proto::Command>&) {
+                   unregistering_ ? RegistrationEnded(index) : Send(index);
+                 }));
+}
+
 // Queries whether the NameServer still has the multi-part table. The request also serves as a keep-alive.
 void RoutePublisher::QueryVersion(size_t index) {
   const Target& target = targets_[index];
   proto::QueryDataVersionRequestHeader header;
   header.broker_name = deps_.identity.name;
-  header.broker_addr = deps_.identity.address;
+  header.broker_addr = OwnAddress();
   header.cluster_name = deps_.identity.cluster;
   header.broker_id = deps_.options.Get()->broker_id;
   proto::Command request = proto::MakeRequest(proto::RequestCode::kQueryDataVersion, header);
@@ -331,6 +354,7 @@ void RoutePublisher::SendNext(size_t index, const std::shared_ptr<Registration>&
   if (target.removed) return RegistrationEnded(index);
   // The NameServer's version is unknown until all parts have been sent.
   target.sent_version.reset();
+  target.sent_address = registration->header.broker_addr;
   const auto options = deps_.options.Get();
   proto::Command request = NextRequest(*registration);
   if (!options->external_address.empty())
@@ -450,7 +474,7 @@ void RoutePublisher::Unregister(Duration timeout, Completion<Done> done) {
   if (targets_.empty()) return state->Finish();
   proto::UnRegisterBrokerRequestHeader header;
   header.broker_name = deps_.identity.name;
-  header.broker_addr = deps_.identity.address;
+  header.broker_addr = OwnAddress();
   header.cluster_name = deps_.identity.cluster;
   header.broker_id = deps_.options.Get()->broker_id;
   state->timer = deps_.loop.PostAt(deps_.env.clock().Monotonic() + timeout, [state] { state->Finish(); });

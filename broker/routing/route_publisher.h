@@ -101,6 +101,7 @@ class RoutePublisher final {
     // The version of the topic table that was last sent completely on this connection.
     std::optional<proto::DataVersion> sent_version{};
     bool sent_in_parts = false;
+    std::string sent_address{};                          // This broker's address in the last registration.
     std::vector<std::shared_ptr<Round>> next_rounds;     // Rounds waiting for the next registration.
     std::vector<std::shared_ptr<Round>> current_rounds;  // Rounds waiting for the registration in flight.
   };
@@ -121,6 +122,8 @@ class RoutePublisher final {
     size_t next = 0;
   };
   void Send(size_t index);
+  std::string OwnAddress() const;
+  void ReplaceAddress(size_t index);
   void QueryVersion(size_t index);
   static proto::Command NextRequest(Registration& registration);
   void SendNext(size_t index, const std::shared_ptr<Registration>& registration);

@@ -58,6 +58,11 @@ class ReplicaGroup final {
 
   explicit ReplicaGroup(Dependencies deps);
 
+  // Whether a NameServer that lists `address` means this broker. Threads: any.
+  bool IsOwnAddress(const std::string& address) const {
+    return address == deps_.identity.address || address == deps_.options.Get()->readvertised_address;
+  }
+
   // `listener` is called on every change. Set it before Start.
   void OnChange(Listener listener) { listeners_.push_back(std::move(listener)); }
   // Start begins periodic polling, which only slaves need. Stop ends it and clears the view. The two may be

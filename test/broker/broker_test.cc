@@ -390,9 +390,9 @@ TEST_F(BrokerTest, UpdateConfig_AcceptsOnlyReloadableKeys) {
       caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "autoCreateTopicEnable=false\n").code,
       ResponseCode::kSuccess);
   EXPECT_EQ(Send({.topic = "New"}).code, ResponseCode::kTopicNotExist);
-  const Command fixed = caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "listenPort=1\n");
+  const Command fixed = caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "haListenPort=1\n");
   EXPECT_EQ(fixed.code, ResponseCode::kSystemError);
-  EXPECT_NE(fixed.remark.find("listenPort"), std::string::npos);
+  EXPECT_NE(fixed.remark.find("haListenPort"), std::string::npos);
   EXPECT_EQ(caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "rocketmqHome=/x\n").code,
             ResponseCode::kNoPermission);
   EXPECT_EQ(caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, "brokerPermission=9\n").code,

@@ -76,6 +76,15 @@ class AccessControlTest : public AccessFixture {
   std::unique_ptr<Caller> alice_;
 };
 
+TEST_F(AccessControlTest, AddressChanges_NeedASuperUser) {
+  const auto user = NewUser("operator", {Allow("Cluster:*", "Update")});
+  for (const char* setting : {"namesrvAddr=10.0.9.9:9876", "brokerIP1=10.0.9.9", "listenPort=1"}) {
+    const proto::Command reply = user->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, setting);
+    EXPECT_TRUE(reply.remark.starts_with("only a super user")) << reply.remark;
+    Admin(net::BareRequest(RequestCode::kUpdateBrokerConfig, setting));
+  }
+}
+
 TEST_F(AccessControlTest, ReserveTimeThatHoldsAFullDisk_NeedsTheRightToConfigureTheCluster) {
   const auto set = [](Caller& user, int hours) {
     proto::CreateTopicRequestHeader topic{"A", "TBW102", 1, 1, 6};

@@ -301,5 +301,41 @@ TEST_F(RegistrationTest, NamesrvAddr_ChangedOnAStandaloneBroker_KeepsItsOwnNameS
   EXPECT_TRUE(Routed(kFirst) && Routed(kSecond));
 }
 
+TEST_F(RegistrationTest, AddressChanged_IsOnlyAdvertisedAndNotSaved) {
+  const NamesrvProcess nameserver(scheduler_, network_, log_, kFirst);
+  BrokerOptions options = WithNameServers("10.0.1.1:9876");
+  options.config_file = "/etc/broker.conf";
+  StartProcess();
+  ASSERT_TRUE(broker_env_->files().CreateDirectories("/etc").ok());
+  ASSERT_TRUE(WriteFileAtomically(broker_env_->files(), options.config_file, "").ok());
+  ASSERT_TRUE(TryStart(options).ok());
+  Run(seconds(1));
+  for (const char* setting : {"brokerIP1=mapped", "listenPort=32768", "listenPort=32768"})
+    ASSERT_EQ(Update(setting).code, ResponseCode::kSuccess) << setting;
+  for (const char* invalid :
+       {"listenPort=0", "brokerIP1=", "listenPort=1\nbrokerName=x", "brokerRole=SLAVE\nbrokerId=1"})
+    EXPECT_EQ(Update(invalid).code, ResponseCode::kSystemError) << invalid;
+  Run(seconds(1));
+  const uint64_t connects = network_.counters().connects;
+  for (int i = 0; i < 20; ++i, Run(seconds(10))) {
+    proto::GetRouteInfoRequestHeader header;
+    header.topic = "TBW102";
+    const auto route = BodyOf<proto::TopicRouteData>(
+        tool_->CallAt({kFirst, 9876}, proto::MakeRequest(RequestCode::kGetRouteinfoByTopic, header)));
+    ASSERT_EQ(route.broker_datas.at(0).broker_addrs.at(0), "mapped:32768");
+  }
+  EXPECT_EQ(network_.counters().connects, connects + 1) << "only the tool connects";
+  EXPECT_EQ(Send().code, ResponseCode::kSuccess);
+  EXPECT_EQ(*ReadWholeFile(broker_env_->files(), options.config_file, 100), "");
+}
+
+TEST_F(RegistrationTest, AddressChanged_BrokerHasReplicas_IsRejected) {
+  BrokerOptions options = Options();
+  options.broker_role = BrokerRole::kSyncMaster;
+  Start(options);
+  EXPECT_NE(Update("listenPort=32768").remark.find("cannot change while running"), std::string::npos);
+  EXPECT_EQ(Update("listenPort=10911").code, ResponseCode::kSuccess);
+}
+
 }  // namespace
 }  // namespace orbitmq::broker
