@@ -36,8 +36,10 @@ void HaAdmin::RuntimeInfo(net::ServerRequest request) {
   body.cluster_name = deps_.identity.cluster;
   body.broker_address = deps_.identity.address;
   if (deps_.split_brain != nullptr) {
-    if (const auto other = deps_.split_brain->other_master(); other->has_value())
+    if (const auto other = deps_.split_brain->other_master(); other->has_value()) {
       body.other_master = (*other)->address;
+      if ((*other)->never_led()) body.other_master_never_led = true;
+    }
   }
   // A broker that is waiting for another master to stop does not report itself as master. Otherwise two such
   // brokers would wait for each other forever.

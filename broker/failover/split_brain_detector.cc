@@ -112,7 +112,7 @@ void SplitBrainDetector::Probe(const ProbeTarget& target, Completion<proto::HARu
   proto::GetBrokerHaStatusRequestHeader header;
   // Announce even after stepping down, so that the active master knows about this broker.
   if (target.announce && deps_.role_view.state() != RoleView::State::kSlave &&
-      deps_.promotion_time.since_ms() > 0) {
+      (deps_.promotion_time.since_ms() > 0 || deps_.role_view.state() == RoleView::State::kSteppedDown)) {
     header.requester_address = deps_.identity.address;
     header.requester_leads_since = deps_.promotion_time.since_ms();
   }
@@ -150,7 +150,10 @@ void SplitBrainDetector::ProbeInBackground(const ProbeTarget& target) {
 void SplitBrainDetector::OnProbeResult(const std::string& address,
                                        const Result<proto::HARuntimeInfo>& response) {
   if (!response.ok()) {
-    if (response.status().code() == StatusCode::kNotFound) ClearSuspectedMaster(address);
+    // A former master may have messages that exist nowhere else, so it is reported even while it is down.
+    const auto known = other_master_.Get();
+    if (response.status().code() == StatusCode::kNotFound || (known->has_value() && (*known)->never_led()))
+      ClearSuspectedMaster(address);
     return;
   }
   if (const auto other = OtherMasterIn(address, *response, deps_.identity)) {
@@ -185,6 +188,13 @@ void SplitBrainDetector::RecordOtherMaster(const OtherMaster& other) {
   other_master_.Set(other);
   if (before->has_value() && (*before)->address == other.address &&
       (*before)->leads_since_ms == other.leads_since_ms && (*before)->stepped_down == other.stepped_down) {
+    return;
+  }
+  if (other.never_led()) {
+    deps_.env.log().Warn(
+        "another broker was started as the master of this replica group; stop it, or change its "
+        "brokerName or brokerRole",
+        {{"broker", deps_.identity.name}, {"other", other.address}});
     return;
   }
   if (other.stepped_down) {

@@ -27,6 +27,8 @@ struct OtherMaster {
   int64_t log_end = 0;
   bool stepped_down = false;      // The other broker stepped down for this one.
   std::string SinceText() const;  // For logs.
+  // It has no promotion time, like a new broker that was given this group's name by mistake.
+  bool never_led() const { return stepped_down && leads_since_ms == 0; }
   friend bool operator==(const OtherMaster&, const OtherMaster&) = default;
 };
 

@@ -108,6 +108,23 @@ def default_directory(site):
 
 
 @case
+def copied_broker_name_is_reported_until_the_copy_stops(site):
+    site.standalone("registerNameServerPeriod=1000")
+
+    def doctor():
+        return subprocess.run([site.bin / "mqadmin", "doctor", "-n", site.namesrv], capture_output=True,
+                              text=True, timeout=TIMEOUT, check=False).stdout
+
+    for cluster, finding in (("DefaultCluster", "was started as the master"), ("Other", "cannot register")):
+        copy, _ = site.sandbox.broker(site.namesrv, name="broker-a", data=cluster,
+                                      settings=[f"brokerClusterName={cluster}"])
+        until(lambda: re.search(f"ERROR .*{finding}", doctor()))
+        assert site.address in site.admin("clusterList")
+        assert copy.stop() == 0
+        until(lambda: finding not in doctor())
+
+
+@case
 def standalone_broker_goes_by_free_bytes_unless_a_ratio_is_set(site):
     for settings, base, deletes in (((), str(20 << 30), "false"),
                                     (("diskMaxUsedSpaceRatio=80",), "0", "false"),

@@ -65,6 +65,15 @@ void ExamineMasters(std::span<const BrokerSnapshot* const> replicas, FindingList
 void ExamineSplitBrain(const BrokerSnapshot& master, FindingList& findings) {
   if (!master.replication || !master.replication->master || !master.replication->other_master) return;
   const std::string other = Printable(*master.replication->other_master);
+  if (master.replication->other_master_never_led.value_or(false)) {
+    findings.push_back(
+        {Severity::kError, LocationOf(master),
+         StrCat("another broker, ", other, ", was started as the master of ", master.name,
+                ", and would take over if this one stopped"),
+         StrCat("stop it or change its brokerName; if it should be a slave: mqadmin switchMaster -b ",
+                ShellWord(master.name), " --rejoin ", ShellWord(other))});
+    return;
+  }
   findings.push_back(
       {Severity::kWarning, LocationOf(master),
        StrCat(

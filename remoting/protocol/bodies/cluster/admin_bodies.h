@@ -178,6 +178,7 @@ struct HARuntimeInfo {
   // OrbitMQ extension: the other master in this replica group, if one was detected (split brain). If the
   // responding broker is not a master, it stepped down in favour of that one.
   std::optional<std::string> other_master{};
+  std::optional<bool> other_master_never_led{};  // It found this master when it started, and is waiting.
   // OrbitMQ extension, only with enableControllerMode: the latest epoch in this broker's log, or 0 if there
   // is none yet.
   std::optional<int32_t> epoch{};
@@ -187,7 +188,8 @@ struct HARuntimeInfo {
                  ORBITMQ_OPTIONAL(in_sync_replicas_wanted), ORBITMQ_OPTIONAL(replicated_offset),
                  ORBITMQ_OPTIONAL(broker_name), ORBITMQ_OPTIONAL(cluster_name),
                  ORBITMQ_OPTIONAL(broker_address), ORBITMQ_OPTIONAL(leads_since),
-                 ORBITMQ_OPTIONAL(other_master), ORBITMQ_OPTIONAL(epoch))
+                 ORBITMQ_OPTIONAL(other_master), ORBITMQ_OPTIONAL(other_master_never_led),
+                 ORBITMQ_OPTIONAL(epoch))
 };
 
 }  // namespace orbitmq::proto
