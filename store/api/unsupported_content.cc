@@ -55,7 +55,7 @@ Result<bool> HoldsRocksDbRecords(FileSystem& files, const std::string& directory
 // Such a store would otherwise look like one whose commit log is missing.
 Status CheckNotDLedger(FileSystem& files, const std::string& root) {
   const auto listed = files.List(root);
-  // Whoever opens the directory next explains that error better.
+  // Opening the store explains that error better.
   if (!listed.ok()) return {};
   for (const DirEntry& entry : *listed) {
     if (!entry.is_directory || !entry.name.starts_with(RelativePath(StoreFile::kDLedgerLog))) continue;

@@ -26,7 +26,7 @@ foreach(stage IN ITEMS interop mixed-groups)
       --build "${PROJECT_BINARY_DIR}" --peers "${_peers}" --stage ${stage})
   set_tests_properties(${stage} PROPERTIES LABELS ${stage} TIMEOUT 2400 RUN_SERIAL TRUE)
 endforeach()
-add_test(NAME migration_routes
-  COMMAND "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/migration_routes.py"
-    "${PROJECT_BINARY_DIR}" "${_peers}")
-set_tests_properties(migration_routes PROPERTIES LABELS mixed-groups TIMEOUT 1500 RUN_SERIAL TRUE)
+orbitmq_script_test(NAME migration_routes LABEL mixed-groups TIMEOUT 1500
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/migration_routes.py"
+          "${PROJECT_BINARY_DIR}" "${_peers}"
+  TARGETS mqadmin mqnamesrv mqbroker mqstore)

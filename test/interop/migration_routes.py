@@ -144,7 +144,8 @@ class Application:
             return sum(event["broker"] == broker for event in self.producer.of("sent"))
 
         least = count() + 50
-        until(lambda: count() >= least, SECONDS, lambda: f"{broker} acknowledges: {self.producer.events[-2:]}")
+        until(lambda: count() >= least, SECONDS,
+              lambda: f"{broker} acknowledges: {self.producer.events[-2:]}")
         self.await_delivery()
 
     def await_delivery(self):
@@ -158,7 +159,8 @@ class Application:
         failed = [event["text"] for event in self.producer.of("failed")]
         denied = [text for text in failed if re.search("CODE: 16|AclException", text)]
         for path in self.installation.home.rglob("audit.jsonl"):
-            denied += [line for line in path.read_text().splitlines() if '"denied"' in line and "shopping" in line]
+            lines = path.read_text().splitlines()
+            denied += [line for line in lines if '"denied"' in line and "shopping" in line]
         check(not denied, "the application was denied", *denied[:3])
         print(f"{len(self.producer.of('sent'))} messages acknowledged, none lost, {len(failed)} failed sends")
 
@@ -167,8 +169,8 @@ def swap(site, host, name, process):
     """Replaces a running Apache broker, and returns OrbitMQ's."""
     original = (site.home / f"conf/{name}.conf").read_text()
     conf = f"conf/{name}.orbitmq.conf"
-    site.secret(conf, original.replace("aclEnable=true", "authenticationEnabled=true\nauthorizationEnabled=true")
-                + f"clusterKeyFile={site.home}/cluster.key\n")
+    access = f"authenticationEnabled=true\nauthorizationEnabled=true\nclusterKeyFile={site.home}/cluster.key"
+    site.secret(conf, original.replace("aclEnable=true", access))
     site.call("mqbroker", "-c", conf, "-p")
     import_acl = ("mqadmin", "importAcl", "-f", "conf/plain_acl.yml", "--broker-conf", conf)
     # The exit code reports the whitelist.
@@ -265,7 +267,7 @@ def dledger_group_is_drained_into_a_generated_group(site):
     flaky = site.client("consume", group="retrying", topic="flaky", fail="on", max_reconsume=2)
     site.client("send", group="shop", topic="flaky", prefix="flaky", count=8).wait()
     until(lambda: len(flaky.of("received")) >= 8, SECONDS)
-    until(lambda: "delayed" in site.mqadmin("drainBroker", "-b", "broker-a", "--dry-run"), SECONDS, interval=1)
+    until(lambda: "delayed" in site.mqadmin("drainBroker", "-b", "broker-a", "--dry-run"), interval=1)
     assert not site.json("drainBroker", "-b", "broker-a", code=5)["safeToStop"]
     # Registering its retry topic would undo wipeWritePerm.
     site.client("consume", group="newcomer", topic="orders")

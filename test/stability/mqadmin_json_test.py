@@ -26,6 +26,8 @@ MAPS = re.compile(r".*\.(properties|attributes|brokerAddrs|clusterAddrTable|prod
 TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number", float: "number",
          type(None): "null"}
 FILES = {"topics.json": '[{"topicName": "listed"}]', "groups.json": '[{"groupName": "listed"}]',
+         "metadata.json": '{"topicConfigTable": {"moved": {}}, '
+                          '"subscriptionGroupTable": {"moved": {}, "listed": {}}}',
          "plain_acl.yml": "accounts:\n- {accessKey: imported, secretKey: imported-secret}\n"}
 PULL, COMMIT, HEARTBEAT, SEND_BACK, POP = 11, 15, 34, 36, 200050
 

@@ -26,6 +26,7 @@ ACCOUNTS = """accounts:
 class TwoGroups(Fixture):
     def start(self):
         super().start()
+        self.key_option = f"clusterKeyFile={self.workdir}/{self.write('key', 'k3y' * 16)}\n"
         self.second = self.launch_broker("broker-b", "second").await_broker()
         self.until(lambda: "broker-b" in self.call("clusterList").stdout)
 
@@ -53,13 +54,14 @@ def import_divides_queues_and_changes_nothing_that_exists(fixture):
     topics = {"even": topic(16, attributes={"message.type": "FIFO"}), "odd": topic(5), "single": topic(1),
               "kept": topic(16), "%RETRY%shipping": topic(2)}
     groups = {"shipping": {"retryMaxTimes": 5, "retryQueueNums": 2}, "kept": {"retryMaxTimes": 9}}
-    path = fixture.write("cloud.json", json.dumps({"topicConfigTable": topics, "subscriptionGroupTable": groups}))
+    tables = {"topicConfigTable": topics, "subscriptionGroupTable": groups}
+    path = fixture.write("cloud.json", json.dumps(tables))
     preview = fixture.run(*IMPORT, path, "--dry-run").stdout
     assert "would create 3 topics and 1 consumer group" in preview and "offsets" in preview, preview
     assert fixture.queues("even") == []
     fixture.run(*IMPORT, path)
-    queues = {name: fixture.queues(name) for name in topics}
-    assert queues == {"even": [8, 8], "odd": [2, 3], "single": [1], "kept": [3], "%RETRY%shipping": []}, queues
+    queues = [fixture.queues(name) for name in topics]
+    assert queues == [[8, 8], [2, 3], [1], [3], []], queues
     first, second = fixture.exported(fixture.broker), fixture.exported(fixture.second)
     assert second["topicConfigTable"]["even"]["attributes"] == {"message.type": "FIFO"}
     shipping = second["subscriptionGroupTable"]["shipping"]
@@ -73,7 +75,8 @@ def import_divides_queues_and_changes_nothing_that_exists(fixture):
 @case
 def import_reports_bad_input_and_continues(fixture):
     for text in ("{}", "[1", '{"topicConfigTable":{"t":{"perm":"all"}}}'):
-        assert "not from exportMetadata" in fixture.run(*IMPORT, fixture.write("bad.json", text), code=1).stderr
+        error = fixture.run(*IMPORT, fixture.write("bad.json", text), code=1).stderr
+        assert "not from exportMetadata" in error, error
     topics = {"a bad name": topic(4), "negative": topic(-4), "valid": topic(4)}
     path = fixture.write("mixed.json", json.dumps({"topicConfigTable": topics}))
     assert "2 items cannot be carried over" in fixture.run(*IMPORT, path, code=1).stderr
@@ -83,11 +86,11 @@ def import_reports_bad_input_and_continues(fixture):
 @case
 def accounts_are_in_place_at_the_first_start_and_stay_deleted(fixture):
     users = fixture.workdir / "swapped/config/orbitmqUsers.json"
-    import_acl = ("importAcl", "-f", fixture.write("plain_acl.yml", ACCOUNTS), "--broker-conf", "swapped.conf")
+    import_acl = ("importAcl", "-f", fixture.write("acl.yml", ACCOUNTS), "--broker-conf", "swapped.conf")
     conf = f"authenticationEnabled=true\nauthorizationEnabled=true\nstorePathRootDir={users.parents[1]}\n"
     fixture.write("swapped.conf", conf)
     assert "set clusterKeyFile" in fixture.run(*import_acl, code=1).stderr
-    fixture.write("swapped.conf", f"{conf}clusterKeyFile={fixture.workdir}/{fixture.write('key', 'k3y' * 16)}\n")
+    fixture.write("swapped.conf", conf + fixture.key_option)
     assert "not a broker's data directory" in fixture.run(*import_acl, code=1).stderr
     users.parent.mkdir(parents=True)
     assert "Topic:orders Allow Pub" in fixture.run(*import_acl, "--dry-run").stdout and not users.exists()
@@ -107,10 +110,11 @@ def accounts_are_in_place_at_the_first_start_and_stay_deleted(fixture):
 
 @case
 def planned_switch_keeps_the_last_change_of_users(fixture):
-    fixture.write("pair.conf", f"clusterKeyFile={fixture.workdir}/{fixture.write('key', 'k3y' * 16)}\n"
-                  'initAuthenticationUser={"username":"root","password":"root-secret"}\nbrokerClusterName=Pair\n')
+    fixture.write("pair.conf", fixture.key_option + "brokerClusterName=Pair\n"
+                  'initAuthenticationUser={"username":"root","password":"root-secret"}\n')
     root = ("--credentials", fixture.write("root", "access_key=root\nsecret_key=root-secret\n"))
-    pair = [fixture.launch_broker("pair", name, role, ("-c", fixture.workdir / "pair.conf"), free_ports(5) + 2)
+    flags = ("-c", fixture.workdir / "pair.conf")
+    pair = [fixture.launch_broker("pair", name, role, flags, free_ports(5) + 2)
             for name, role in (("master", ""), ("slave", ",brokerRole=SLAVE,brokerId=1"))]
     master, slave = (process.await_broker() for process in pair)
     fixture.run("createUser", "-b", master, "-u", "departed", "-p", "departed-secret", *root)
@@ -163,7 +167,7 @@ def joining_groups_serve_the_existing_clients(fixture):
 
 @case
 def migration_check_needs_an_apache_broker(fixture):
-    error = fixture.call("doctor", "--broker-conf", fixture.write("ours.conf", "brokerName=broker-a\n")).stderr
+    error = fixture.call("doctor", "--broker-conf", fixture.write("ours.conf", "brokerId=0\n")).stderr
     assert "no Apache broker in the cluster DefaultCluster" in error, error
 
 
