@@ -251,7 +251,9 @@ std::optional<PullHandler::Rejection> PullHandler::FindFilter(const proto::Subsc
   if (view.subscription == nullptr) {
     // After a restart of the broker, Java 4.x clients register only with their next periodic heartbeat, and
     // Apache's broker rejects their pulls until then. Only that heartbeat shows whether they broadcast.
-    if (!view.has_requester && job.is_tag_filter && group.consume_broadcast_enable) return std::nullopt;
+    // The Go client would not filter: it declares SQL92 pulls as tag pulls, and 2.1.1 inverts its tag check.
+    const bool filters_itself = job.is_tag_filter && job.request.command().language == proto::Language::kJava;
+    if (!view.has_requester && filters_itself && group.consume_broadcast_enable) return std::nullopt;
     return Rejection{
         ResponseCode::kSubscriptionNotExist,
         StrCat("the consumer's ", view.online ? "subscription" : "group info", " not exist", net::kFaq),

@@ -223,7 +223,9 @@ Command BrokerFixture::PullRequest(const PullArguments& arguments) {
   header.subscription = arguments.expression;
   header.expression_type = arguments.expression_type;
   header.sub_version = 1;
-  return proto::MakeRequest(arguments.code, header);
+  Command request = proto::MakeRequest(arguments.code, header);
+  request.language = arguments.language;
+  return request;
 }
 
 Command BrokerFixture::Pull(const PullArguments& arguments) {

@@ -84,6 +84,7 @@ struct PullArguments {
   int32_t extra_flags = 0;
   bool with_subscription = true;
   int32_t code = proto::RequestCode::kPullMessage;
+  proto::Language language = proto::Language::kCpp;
 };
 
 // The fields of a decoded message that tests inspect.

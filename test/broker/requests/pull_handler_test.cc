@@ -187,8 +187,9 @@ TEST_F(PullHandlerTest, Pull_Rejections_MatchApacheCodes) {
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
   EXPECT_EQ(Pull({.queue_id = 4}).code, ResponseCode::kInvalidParameter);
   EXPECT_EQ(Pull({.queue_id = -1}).code, ResponseCode::kInvalidParameter);
-  EXPECT_EQ(Pull({.expression_type = "SQL92", .with_subscription = false}).code,
-            ResponseCode::kSubscriptionNotExist);
+  EXPECT_EQ(
+      Pull({.expression_type = "SQL92", .with_subscription = false, .language = proto::Language::kJava}).code,
+      ResponseCode::kSubscriptionNotExist);
   EXPECT_EQ(Pull({.group = std::string(121, 'g')}).code, ResponseCode::kSubscriptionGroupNotExist);
   ASSERT_EQ(CreateTopic("WriteOnly", 1, 2).code, ResponseCode::kSuccess);
   EXPECT_EQ(Pull({.topic = "WriteOnly"}).code, ResponseCode::kNoPermission);
@@ -343,17 +344,21 @@ TEST_F(PullHandlerTest, Heartbeat_Subscription_IsUsedByPulls) {
   EXPECT_EQ(caller_->Call(std::move(newer_sql)).code, ResponseCode::kSubscriptionNotLatest);
 }
 
+const PullArguments kJavaPull{.with_subscription = false, .language = proto::Language::kJava};
+
 TEST_F(PullHandlerTest, BeforeHeartbeat_TagPull_IsServedUnfiltered) {
   Start();
   for (const std::string tag : {"A", "B"})
     ASSERT_EQ(Send({.properties = "TAGS\x01" + tag + "\x02"}).code, ResponseCode::kSuccess);
   Run(milliseconds(200));
-  EXPECT_EQ(Decode(Pull({.with_subscription = false})).size(), 2u);
+  EXPECT_EQ(Decode(Pull(kJavaPull)).size(), 2u);
+  EXPECT_EQ(Pull({.with_subscription = false, .language = proto::Language::kGo}).code,
+            ResponseCode::kSubscriptionNotExist);
   const auto other = NewCaller("other", "10.0.0.3");
   ASSERT_EQ(Heartbeat(*other, "c2", "G", "Other").code, ResponseCode::kSuccess);
-  EXPECT_EQ(Decode(Pull({.with_subscription = false})).size(), 2u);
+  EXPECT_EQ(Decode(Pull(kJavaPull)).size(), 2u);
   ASSERT_EQ(Heartbeat(*caller_, "c1", "G", "T", "B").code, ResponseCode::kSuccess);
-  EXPECT_EQ(Decode(Pull({.with_subscription = false})).size(), 1u);
+  EXPECT_EQ(Decode(Pull(kJavaPull)).size(), 1u);
 }
 
 TEST_F(PullHandlerTest, BeforeHeartbeat_RestrictedGroup_IsRejected) {
@@ -365,7 +370,7 @@ TEST_F(PullHandlerTest, BeforeHeartbeat_RestrictedGroup_IsRejected) {
     config.consume_enable = consume;
     config.consume_broadcast_enable = broadcast;
     caller_->CallWithoutHeader(RequestCode::kUpdateAndCreateSubscriptiongroup, proto::EncodeBody(config));
-    return Pull({.with_subscription = false}).code;
+    return Pull(kJavaPull).code;
   };
   EXPECT_EQ(pull_with(false, true), ResponseCode::kNoPermission);
   EXPECT_EQ(pull_with(true, false), ResponseCode::kSubscriptionNotExist);
