@@ -2,7 +2,6 @@
 #include "broker/message/put_hooks.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <string_view>
 
 #include "broker/config/limits.h"
@@ -32,8 +31,7 @@ bool IsRetry(const PutMessage& message) {
 }
 
 constexpr std::string_view kTimerProperties[] = {property::kTimerDelaySec, property::kTimerDelayMs,
-                                                 property::kTimerDeliverMs, property::kStartDeliverTime,
-                                                 property::kTimerDelUniqueKey};
+                                                 property::kTimerDeliverMs, property::kTimerDelUniqueKey};
 
 PutRejection IllegalTimer(std::string_view why) {
   return {proto::ResponseCode::kMessageIllegal, StrCat("timer message illegal, ", why)};
@@ -147,7 +145,11 @@ std::optional<PutRejection> RouteLiteTopic(PutMessage& message, const proto::Top
 
 std::optional<PutRejection> RejectBadTimer(PutMessage& message, const PutContext& context) {
   if (!message.system.timer) return std::nullopt;
-  if (message.system.delay_level > 0) RemoveProperties(message.properties, kTimerProperties);
+  if (message.system.delay_level > 0) {
+    // __STARTDELIVERTIME stays, as in Apache: applications emulate it by repeating delay levels until then.
+    RemoveProperties(message.properties, kTimerProperties);
+    return std::nullopt;
+  }
   const auto options = context.options.Get();
   const int64_t now_ms = context.clock.WallMillis();
   const int64_t delay_ms_max = int64_t{options->timer_max_delay_sec} * 1000;
@@ -185,15 +187,16 @@ std::optional<PutRejection> RouteTimer(PutMessage& message, const PutContext& co
 
 std::optional<PutRejection> RejectTimer(PutMessage& message, const PutContext& context) {
   if (!message.system.timer) return std::nullopt;
-  for (const std::string_view name : kTimerProperties) {
-    if (!FindProperty(message.properties, name)) continue;
-    // Apache's clients treat this as a user property, so a batch of forwarded messages may still have it.
-    if (name == property::kStartDeliverTime &&
-        TimeProperty(message.properties, name).value_or(INT64_MAX) <= context.clock.WallMillis())
-      continue;
+  const auto rejection = [](std::string_view name) {
     return IllegalTimer(
         StrCat("a batch cannot have the property ", name, ": send such messages individually"));
+  };
+  for (const std::string_view name : kTimerProperties) {
+    if (FindProperty(message.properties, name)) return rejection(name);
   }
+  // Apache's clients treat this one as a user property, so a batch of forwarded messages may still have it.
+  const auto due_ms = DeliveryTimeOf(message.properties, 0);
+  if (!due_ms.ok() || *due_ms > context.clock.WallMillis()) return rejection(property::kStartDeliverTime);
   return std::nullopt;
 }
 

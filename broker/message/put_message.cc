@@ -55,7 +55,8 @@ SystemProperties ReadSystemProperties(std::string_view properties) {
         found.lite_topic |= name == kLiteTopicProperty;
         if (name == kPriorityProperty) found.priority = ParsePriority(entry->value);
         if (name == property::kShardingKey) raise_type(MessageType::kFifo);
-        if (name != property::kStartDeliverTime) break;
+        // Applications use a negative time for none.
+        if (name != property::kStartDeliverTime || entry->value.starts_with('-')) break;
         found.timer = true;
         raise_type(MessageType::kDelay);
         break;

@@ -113,8 +113,18 @@ TEST_F(TimersTest, PastTimeOrElapsedDelay_IsDeliveredImmediately) {
   Send({.body = "zero", .properties = Property("TIMER_DELAY_SEC", 0)});
   Send({.body = "forwarded", .properties = Property("TIMER_DELAY_SEC", 9) + Property("TIMER_OUT_MS", 1000)});
   Send({.body = "ons", .properties = Property("__STARTDELIVERTIME", 0)});
-  EXPECT_EQ(After(milliseconds(50)), (Bodies{"past", "zero", "forwarded", "ons"}));
+  Send({.body = "unset", .properties = Property("__STARTDELIVERTIME", -1)});
+  EXPECT_EQ(After(milliseconds(50)), (Bodies{"past", "zero", "forwarded", "ons", "unset"}));
   EXPECT_FALSE(broker_env_->files().Exists("/data/timerlog"));
+}
+
+TEST_F(TimersTest, StartDeliverTimeWithADelayLevel_IsKeptForTheApplication) {
+  Open();
+  CreateTopic("T");
+  Send({.properties = Property("DELAY", 1) + Property("__STARTDELIVERTIME", Now() + 3'600'000)});
+  const auto messages = Decode(Pull({.wait = seconds(10)}));
+  ASSERT_EQ(messages.size(), 1u);
+  EXPECT_NE(messages[0].properties.find("__STARTDELIVERTIME"), std::string::npos);
 }
 
 TEST_F(TimersTest, StartDeliverTimeInABatch_IsRejectedUnlessItHasPassed) {
@@ -135,6 +145,7 @@ TEST_F(TimersTest, InvalidTime_IsRejectedWithTheLimit) {
   for (const char* name : {"TIMER_DELAY_SEC", "TIMER_DELAY_MS", "TIMER_DELIVER_MS", "__STARTDELIVERTIME"}) {
     for (const char* value :
          {"-1", "soon", "1.5", "99999999999999", "9223372036854775807", "18446744073709552"}) {
+      if (name[0] == '_' && value[0] == '-') continue;  // It means that there is no delivery time.
       const auto sent = Send({.properties = Property(name, value)});
       EXPECT_EQ(sent.code, ResponseCode::kMessageIllegal) << name << value;
       EXPECT_NE(sent.remark.find("3456000000ms"), std::string::npos) << sent.remark;
