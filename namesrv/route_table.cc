@@ -149,7 +149,8 @@ RegisterResult RouteTable::Register(const BrokerRegistration& report, MonoTime n
   }
   const bool had_master = group.addrs.contains(kMasterId);
   const bool min_changed = group.addrs.empty() || report.broker_id < group.addrs.begin()->first;
-  group.cluster = report.cluster;
+  // Otherwise a stray slave would direct another cluster's commands to this master.
+  if (report.broker_id == kMasterId || !had_master) group.cluster = report.cluster;
   group.enable_acting_master = report.enable_acting_master;
   group.zone = report.zone;
   ListMember(report, group);

@@ -114,6 +114,7 @@ TEST_F(RouteTableTest, Register_HolderOfTheNameIsGone_NameIsReservedForAWhile) {
 TEST_F(RouteTableTest, Register_OtherClusterWithAnotherIdOrTheSameAddress_IsAccepted) {
   table_.Register(Report(), At(0));
   EXPECT_EQ(table_.Register(StrayReport(1), At(1)).outcome, RegisterOutcome::kAccepted);
+  EXPECT_EQ(table_.Snapshot()->Clusters().broker_addr_table.at("b0").cluster, "c");
   BrokerRegistration renamed = Report();
   renamed.cluster = "other";
   EXPECT_EQ(table_.Register(renamed, At(2)).outcome, RegisterOutcome::kAccepted);

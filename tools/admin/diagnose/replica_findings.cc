@@ -175,6 +175,7 @@ void ExamineSettings(const BrokerSnapshot& master, const BrokerSnapshot& slave, 
     const char* consequence;
   };
   constexpr Setting kEqual[] = {
+      {"brokerClusterName", "the slave may belong to another cluster and have a copied brokerName"},
       {"mappedFileSizeCommitLog", "their segments do not align, and replication may stop"},
       {"messageDelayLevel",
        "delayed messages are delivered at different times while the slave is the acting master"}};
@@ -262,7 +263,9 @@ void ExamineNameConflicts(const ClusterSnapshot& snapshot, FindingList& findings
           {Severity::kError, where,
            StrCat("this broker of cluster ", Printable(broker.cluster), " cannot register with ",
                   server.address, ", because a broker of another cluster has its name"),
-           "stop the broker that does not belong here, or change its brokerName or namesrvAddr"});
+           "stop the broker that does not belong here, or change its brokerName or namesrvAddr; if that is "
+           "the "
+           "other one, then restart this one"});
     }
   }
 }
