@@ -87,6 +87,7 @@ void RoutePublisher::Start(Completion<Done> first) {
 
 void RoutePublisher::Tick() {
   if (unregistering_) return;
+  RemoveUnlistedTargets();
   for (Target& target : targets_) {
     if (target.registered && !target.last_attempt_failed) target.retry_backoff = Duration(0);
   }
@@ -113,9 +114,16 @@ void RoutePublisher::SetNameservers(std::vector<Endpoint> nameservers) {
   list_lifetime_.Renew();
   if (!started_) return;
   Publish(list_lifetime_.Guard([this](const Result<Done>& published) {
-    if (!published.ok()) return;
-    for (size_t i = 0; i < targets_.size(); ++i) RemoveTargetIfUnlisted(i);
+    if (published.ok()) RemoveUnlistedTargets();
   }));
+}
+
+// After a typo in namesrvAddr, the former NameServers keep the broker reachable, for clients and for the
+// tools that can correct it.
+void RoutePublisher::RemoveUnlistedTargets() {
+  if (std::ranges::none_of(deps_.nameservers, [this](const Endpoint& at) { return IsRegisteredWith(at); }))
+    return;
+  for (size_t i = 0; i < targets_.size(); ++i) RemoveTargetIfUnlisted(i);
 }
 
 bool RoutePublisher::IsRegisteredWith(const Endpoint& nameserver) const {

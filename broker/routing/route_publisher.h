@@ -69,8 +69,8 @@ class RoutePublisher final {
   // registration has succeeded or failed on every NameServer.
   void Publish(Completion<Done> done);
   // Replaces the NameServers; the list must not be empty. A former one drops the broker when its connection
-  // is closed. That happens only after the new ones have had a registration, because it may be one of them
-  // under another address. Threads: the loop.
+  // is closed. That happens only after a new one has accepted a registration, because it may be the same
+  // NameServer under another address. Threads: the loop.
   void SetNameservers(std::vector<Endpoint> nameservers);
   // Whether the last registration with this NameServer succeeded. Threads: the loop.
   bool IsRegisteredWith(const Endpoint& nameserver) const;
@@ -106,6 +106,7 @@ class RoutePublisher final {
     std::vector<std::shared_ptr<Round>> current_rounds;  // Rounds waiting for the registration in flight.
   };
   void AddTarget(const Endpoint& endpoint);
+  void RemoveUnlistedTargets();
   void RemoveTargetIfUnlisted(size_t index);
   static void EndRounds(const std::vector<std::shared_ptr<Round>>& rounds);
   bool AddRound(Completion<Done> done);

@@ -289,6 +289,19 @@ TEST_F(RegistrationTest, NamesrvAddr_Changed_MovesTheRegistration) {
   EXPECT_TRUE(Routed(kSecond)) << "the registration must be renewed periodically";
 }
 
+TEST_F(RegistrationTest, NamesrvAddr_NewOneDoesNotRespond_KeepsTheFormerUntilItDoes) {
+  const NamesrvProcess first(scheduler_, network_, log_, kFirst);
+  Start(WithNameServers("10.0.1.1:9876"));
+  Run(seconds(1));
+  ASSERT_EQ(Update(StrCat("namesrvAddr=", kSecond, ":9876")).code, ResponseCode::kSuccess);
+  Run(seconds(200));
+  EXPECT_TRUE(Routed(kFirst));
+  const NamesrvProcess second(scheduler_, network_, log_, kSecond);
+  Run(seconds(30));
+  EXPECT_TRUE(Routed(kSecond));
+  EXPECT_FALSE(Routed(kFirst));
+}
+
 TEST_F(RegistrationTest, NamesrvAddr_ChangedOnAStandaloneBroker_KeepsItsOwnNameServer) {
   const NamesrvProcess first(scheduler_, network_, log_, kFirst);
   const NamesrvProcess second(scheduler_, network_, log_, kSecond);
