@@ -303,6 +303,11 @@ def mqadmin_operates_497_and_imports_its_export(site):
     assert not re.search(r"waited for \d{5}", site.mqadmin("doctor"))
     site.mqadmin("skipAccumulatedMessage", "-g", "shipping", "-t", "orders")
     assert "Diff Total: 0" in site.mqadmin("consumerProgress", "-g", "shipping")
+    # Its statistics omit the queues that are only readable.
+    site.mqadmin("sendMessage", "-t", "orders", "-b", "broker-a", "-i", 3, "-p", "last")
+    site.mqadmin("updateTopic", "-c", "Shop", "-t", "orders", "-w", 2)
+    until(lambda: "unread" in site.mqadmin("drainBroker", "-b", "broker-a", "--dry-run"), interval=1)
+    site.mqadmin("updateTopic", "-c", "Shop", "-t", "orders", "-w", 4)
     site.call(*site.apache("tools.command.MQAdminStartup"), "exportMetadata", "-n", site.namesrv_address,
               "-c", "Shop", "-f", "export")
     host = Host(site, 31)

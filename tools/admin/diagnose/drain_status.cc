@@ -85,14 +85,17 @@ class DrainInspection final {
     StrAppend(status_.write_marker, " timers ", *queue_ends.begin());
   }
 
-  // The messages at or after `from` in a queue, whose topic need not be in the broker's table.
-  int64_t CountInQueue(std::string_view topic, int32_t queue_id, int64_t from) {
-    AdminConnection& admin = cluster_.admin();
-    const auto min = admin.Call(&net::BrokerStub::GetMinOffset, master_, std::string(topic), queue_id);
-    const auto max = admin.Call(&net::BrokerStub::GetMaxOffset, master_, std::string(topic), queue_id);
-    if (min.ok() && max.ok()) return std::max<int64_t>(0, *max - std::max({*min, from, int64_t{0}}));
+  // The topic need not be in the broker's table.
+  proto::TopicOffset RangeOf(const std::string& topic, int32_t queue_id) {
+    const auto min = cluster_.admin().Call(&net::BrokerStub::GetMinOffset, master_, topic, queue_id);
+    const auto max = cluster_.admin().Call(&net::BrokerStub::GetMaxOffset, master_, topic, queue_id);
+    if (min.ok() && max.ok()) return {.max_offset = *max, .min_offset = std::max<int64_t>(*min, 0)};
     Unknown(StrCat("the offsets of ", topic), min.ok() ? max.status() : min.status());
-    return 0;
+    return {};
+  }
+  int64_t CountInQueue(std::string_view topic, int32_t queue_id, int64_t from) {
+    const proto::TopicOffset range = RangeOf(std::string(topic), queue_id);
+    return std::max<int64_t>(0, range.max_offset - std::max(range.min_offset, from));
   }
 
   // Apache's broker can list neither transactions nor timer messages, so this goes by its internal queues.
@@ -119,7 +122,7 @@ class DrainInspection final {
       status_.obstacles.push_back(
           StrCat("not checked: timer messages and unacknowledged popped messages, which Apache's broker only "
                  "estimates (now ",
-                 counted, "); wait until the last one is due and consumed"));
+                 counted, "); stop it yourself once the last one is due and consumed"));
     }
     for (const char* key : {"timerRocksDBEnable", "transRocksDBEnable", "popConsumerKVServiceEnable",
                             "enablePopBufferMerge", "enableLmq"}) {
@@ -166,12 +169,16 @@ class DrainInspection final {
           topic == names::kTransCheckMaxTimeTopic)
         calls.emplace_back(master_, topic);
     }
-    const auto all_stats = cluster_.admin().CallEach(&net::AdminStub::GetTopicStats, calls);
+    auto all_stats = cluster_.admin().CallEach(&net::AdminStub::GetTopicStats, calls);
     const auto all_groups = cluster_.admin().CallEach(&net::AdminStub::GetGroupsOfTopic, calls);
     int64_t stored = 0;
     for (size_t i = 0; i < calls.size(); ++i) {
       const std::string& topic = calls[i].second;
       if (!all_stats[i].ok()) return Unknown(StrCat("the offsets of ", topic), all_stats[i].status());
+      // Apache 4.x omits the queues that are only readable.
+      const int32_t readable = is_apache_ ? topics->topic_config_table.at(topic).read_queue_nums : 0;
+      for (auto id = static_cast<int32_t>(all_stats[i]->offset_table.size()); id < readable; ++id)
+        all_stats[i]->offset_table[{.topic = topic, .queue_id = id}] = RangeOf(topic, id);
       for (const auto& [queue, range] : all_stats[i]->offset_table) stored += range.max_offset;
       if (!all_groups[i].ok()) return Unknown(StrCat("the groups of ", topic), all_groups[i].status());
       // A group that is still processing its first message has not committed an offset.
