@@ -436,6 +436,11 @@ int Run() {
     const auto env = net::NewRealEnv(NullLogger());
     const Status resolved = ResolveDefaults(env->identity(), config->options);
     if (!resolved.ok()) return Fail(resolved);
+    // An operator checks the file this way before stopping the broker that is running.
+    if (Status s = net::CheckAccessOptions(config->options.tls, config->options.access); !s.ok())
+      return Fail(s);
+    LoadedConfig located = *config;
+    if (Status s = LocateStore(*files, located); !s.ok()) return Fail(s);
     // The data directory may be unreadable for this user, which only leaves the defaults of the base level.
     (void)PrepareFormatLevel(*env, config->options);
     for (const std::string& warning : config->report.warnings) {

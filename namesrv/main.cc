@@ -57,6 +57,7 @@ int Run() {
   auto options = ReadOptions(*env, **log);
   if (!options.ok()) return Fail(**log, options.status());
   if (FLAGS_p) {
+    if (Status s = net::CheckAccessOptions(options->tls, options->access); !s.ok()) return Fail(**log, s);
     std::fputs(RenderProperties(BindNamesrvOptions(*options)).c_str(), stdout);
     return 0;
   }

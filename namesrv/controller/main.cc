@@ -41,6 +41,7 @@ Status Serve(process::FileLogger& log) {
   if (!read.ok()) return read;
   host.overrides = process::ReadOverrides(FLAGS_set, tables);
   if (FLAGS_p) {
+    if (Status s = net::CheckAccessOptions(host.tls, host.access); !s.ok()) return s;
     std::fputs(RenderProperties(tables).c_str(), stdout);
     return {};
   }

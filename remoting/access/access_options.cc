@@ -172,13 +172,24 @@ Status CheckAccessCombination(const AccessOptions& options, const TlsServerSetti
     if (!options.dry_run) return {};
     return InvalidAccessOption("accessControlDryRun", "has no effect without authenticationEnabled=true");
   }
-  if (!options.cluster_key) {
+  if (!options.cluster_key && options.cluster_key_file.empty()) {
     return InvalidAccessOption(
         "authenticationEnabled",
         "needs clusterKeyFile; create the file with `mqadmin initSecurity` or `openssl "
         "rand -hex 32`, and copy it to every server");
   }
   return {};
+}
+
+Status ParseAndCheckAccess(const TlsServerSettings& tls, AccessOptions& options) {
+  for (const Status& status :
+       {ParseConfiguredUsers(options), ParseAddressLists(options),
+        ParseCodes("authenticationWhitelist", options.authentication_whitelist,
+                   options.unauthenticated_codes),
+        ParseCodes("authorizationWhitelist", options.authorization_whitelist, options.unauthorized_codes)}) {
+    if (!status.ok()) return status;
+  }
+  return CheckAccessCombination(options, tls);
 }
 
 std::vector<OptionOf<AccessOptions>> UserOptions() {
@@ -281,14 +292,11 @@ Status ResolveAccessOptions(FileSystem& files, const TlsServerSettings& tls, Acc
     if (!key.ok()) return key.status().Annotate("clusterKeyFile");
     options.cluster_key = *std::move(key);
   }
-  for (const Status& status :
-       {ParseConfiguredUsers(options), ParseAddressLists(options),
-        ParseCodes("authenticationWhitelist", options.authentication_whitelist,
-                   options.unauthenticated_codes),
-        ParseCodes("authorizationWhitelist", options.authorization_whitelist, options.unauthorized_codes)}) {
-    if (!status.ok()) return status;
-  }
-  return CheckAccessCombination(options, tls);
+  return ParseAndCheckAccess(tls, options);
+}
+
+Status CheckAccessOptions(const TlsServerSettings& tls, AccessOptions options) {
+  return ParseAndCheckAccess(tls, options);
 }
 
 RpcServerOptions ClientPortOptions(const AccessOptions& options) {

@@ -84,6 +84,9 @@ Status ResolveAccessOptions(FileSystem& files, const TlsServerSettings& tls, Acc
 // What the resolved `options` contribute to the server of a broker's or NameServer's clients.
 RpcServerOptions ClientPortOptions(const AccessOptions& options);
 
+// The checks of ResolveAccessOptions that need no file, for a configuration that is not installed yet.
+Status CheckAccessOptions(const TlsServerSettings& tls, AccessOptions options);
+
 // Warns if a server that listens beyond loopback does not enforce access control.
 void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_view bind_address);
 
