@@ -163,6 +163,22 @@ def joining_groups_serve_the_existing_clients(fixture):
               "tls.server.mode": "permissive"}
     assert wanted.items() <= broker.items() and "newClusterBrokers" not in options("namesrv.conf"), broker
     assert "broker-b" in fixture.run("clusterList", "--context", "secure").stdout
+    shared = fixture.workdir / "joined/server.conf"
+    shared.write_text(shared.read_text() + "tls.server.mode=enforcing\n")
+    assert "deploy tls.enable=true" in fixture.run("initCluster", "--dir", "joined", code=2).stderr
+
+
+@case
+def printing_the_options_reports_what_would_prevent_a_start(fixture):
+    (fixture.workdir / "home/store/config").mkdir(parents=True)
+    fixture.write("home/store/config/topics.json", "{}")
+    for program, setting, error in (("mqbroker", "brokerId=0", "holds a store"),
+                                    ("mqbroker", "authenticationEnabled=true", "needs clusterKeyFile"),
+                                    ("mqnamesrv", "plaintextClientAddresses=10.0.0.7", "needs tls")):
+        process = fixture.sandbox.start(fixture.binaries / program, "-p", f"--set={setting}",
+                                        env={"HOME": fixture.workdir / "home"}, cwd=fixture.workdir / "home")
+        process.wait_for(error)
+        assert process.wait() == 2
 
 
 @case

@@ -9,6 +9,7 @@
 
 #include "common/base/strings.h"
 #include "common/config/config.h"
+#include "tools/admin/query/cluster/properties_view.h"
 #include "tools/mqadmin/security/initial_secrets.h"
 #include "tools/mqadmin/setup/assets.h"
 
@@ -153,6 +154,18 @@ Status AddArchiveDefaults(SecurityDirectory& directory) {
                                  RenderSetting(kArchiveTimeKey, "720")));
 }
 
+// The servers restart one at a time, and the first would reject the connections of all others.
+Status CheckTlsIsNotSkipped(const Result<std::string>& before, const Result<std::string>& after) {
+  if (!before.ok() || !after.ok()) return {};
+  Settings old = ParseProperties(*before);
+  if (old["tls.server.mode"] == "enforcing" || old["tls.enable"] == "true" ||
+      ParseProperties(*after)["tls.server.mode"] != "enforcing")
+    return {};
+  return UsageError(
+      "the servers still connect to each other in plaintext; before tls.server.mode=enforcing, deploy "
+      "tls.enable=true and restart them");
+}
+
 Status ProvideHost(Session& session, SecurityDirectory& directory, const ClusterLayout& layout,
                    const std::optional<ClusterBucket>& bucket, const std::string& host) {
   Status status = directory.CheckNotLost("cluster.key", HostFile(host, "cluster.key"));
@@ -167,8 +180,9 @@ Status ProvideHost(Session& session, SecurityDirectory& directory, const Cluster
     if (server != "namesrv" && NeedsFile(bucket, kBucketCredentialsFile))
       StrAppend(drop_in, "Environment=", CredentialsVariable());
     update(StrCat(unit_prefix, server, ".service.d/cluster.conf"), std::move(drop_in));
-    update(server + ".conf",
-           ConfigurationOf(directory, layout, {.host = host, .name = server, .bucket = bucket}));
+    auto conf = ConfigurationOf(directory, layout, {.host = host, .name = server, .bucket = bucket});
+    if (status.ok()) status = CheckTlsIsNotSkipped(directory.Read(HostFile(host, server + ".conf")), conf);
+    update(server + ".conf", std::move(conf));
   }
   if (bucket && layout.ServersOf(host).back() != "namesrv") {
     for (const std::string& name : bucket->files) update(name, directory.Read(name));

@@ -104,9 +104,11 @@ Status AdoptJoinedOptions(SecurityDirectory& directory, const ClusterLayout& lay
       adopted.push_back({key, found->second, ""});
   }
   std::string options = EditProperties(DefaultOptions(kBrokerOptionsFile, layout), adopted);
+  std::vector<ConfigEntry> shared_changes = {{"tls.server.mode", "permissive", ""}};
   if (joined.admin.access_key.empty()) {
-    StrAppend(options, "# The existing clients have no credentials. Delete these two lines once they do.\n",
-              "authenticationEnabled=false\nauthorizationEnabled=false\n");
+    // The existing clients and tools have no credentials.
+    shared_changes.insert(shared_changes.end(),
+                          {{"authenticationEnabled", "false", ""}, {"authorizationEnabled", "false", ""}});
   } else {
     const Json admin =
         Json::Object({{"accessKey", joined.admin.access_key}, {"secretKey", joined.admin.secret_key}});
@@ -116,8 +118,7 @@ Status AdoptJoinedOptions(SecurityDirectory& directory, const ClusterLayout& lay
   if (Status added = directory.Add(kBrokerOptionsFile, options); !added.ok()) return added;
   const auto shared = directory.Read("server.conf");
   if (!shared.ok()) return shared.status();
-  const ConfigEntry plaintext[] = {{"tls.server.mode", "permissive", ""}};
-  return directory.Update("server.conf", EditProperties(*shared, plaintext));
+  return directory.Update("server.conf", EditProperties(*shared, shared_changes));
 }
 
 }  // namespace orbitmq::tools::setup

@@ -24,8 +24,8 @@ Result<JoinedCluster> ReadJoinedCluster(Session& session);
 Status CheckAgainstJoinedCluster(Session& session, const SecurityDirectory& directory,
                                  const ClusterLayout& previous, const ClusterLayout& layout);
 
-// Adds all-brokers.conf with the options on which the existing clients rely, and lets the servers accept
-// plaintext. Call it for a new directory, after ProvideSharedSecrets.
+// Adds all-brokers.conf with the options on which the existing clients rely, and makes the servers as
+// open as the existing ones. Call it for a new directory, after ProvideSharedSecrets.
 Status AdoptJoinedOptions(SecurityDirectory& directory, const ClusterLayout& layout,
                           const JoinedCluster& joined);
 
