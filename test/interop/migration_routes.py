@@ -294,6 +294,8 @@ def mqadmin_operates_497_and_imports_its_export(site):
     for number, name in enumerate(("broker-a", "broker-b")):
         site.start_broker(Host(site, 21 + number), name, brokerName=name)
     site.await_listing(r"(?s)broker-a +0.*broker-b +0")
+    # They fail to report their statistics until they have taken the first sample.
+    until(lambda: "SYSTEM_ERROR" not in site.mqadmin("clusterList", code=None), SECONDS, interval=1)
     site.create_topics("orders")
     site.mqadmin("updateSubGroup", "-c", "Shop", "-g", "shipping", "-r", 5)
     # The group gets an offset in only one queue.

@@ -8,6 +8,7 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
+#include "remoting/protocol/codes.h"
 #include "tools/admin/diagnose/access_findings.h"
 #include "tools/admin/diagnose/controller_findings.h"
 #include "tools/admin/diagnose/limit_findings.h"
@@ -177,27 +178,39 @@ void ExamineRepairs(const BrokerSnapshot& broker, FindingList& findings) {
   }
 }
 
-void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
-  std::map<std::string, std::string> versions;  // Maps each protocol version to one broker that runs it.
-  for (const BrokerSnapshot& broker : snapshot.brokers) {
-    if (broker.probe_status.code() == StatusCode::kPermissionDenied) {
-      Error(findings, LocationOf(broker),
-            StrCat("not checked, because access is denied: ", broker.probe_status.text()),
-            StrCat("check the credentials; a normal user needs Get on the cluster: mqadmin createAcl -c ",
-                   ShellWord(broker.cluster), " -s User:NAME -r ", ShellWord("Cluster:" + broker.cluster),
-                   " -a Get -d Allow"));
-      continue;
-    }
-    if (!broker.probe_status.ok()) {
-      Error(
-          findings, LocationOf(broker),
+// The broker is up, but has not returned its statistics. Apache 4.9 fails like this in its first second.
+bool HasFailedToReport(const BrokerSnapshot& broker) {
+  const int code = broker.probe_status.wire_code();
+  return code == proto::ResponseCode::kSystemError || code == proto::ResponseCode::kSystemBusy;
+}
+
+void ReportFailedProbe(const BrokerSnapshot& broker, FindingList& findings) {
+  if (broker.probe_status.code() == StatusCode::kPermissionDenied) {
+    Error(findings, LocationOf(broker),
+          StrCat("not checked, because access is denied: ", broker.probe_status.text()),
+          StrCat("check the credentials; a normal user needs Get on the cluster: mqadmin createAcl -c ",
+                 ShellWord(broker.cluster), " -s User:NAME -r ", ShellWord("Cluster:" + broker.cluster),
+                 " -a Get -d Allow"));
+  } else if (HasFailedToReport(broker)) {
+    Error(findings, LocationOf(broker),
+          StrCat("not checked, because it responded: ", broker.probe_status.text()),
+          "try again; if the error persists, see the broker's log");
+  } else {
+    Error(findings, LocationOf(broker),
           StrCat("broker is not responding at its advertised address: ", broker.probe_status.text()),
           "start the broker; if it is running, check its log for rejected connections (maxConnections), or "
           "set brokerIP1 and advertisedPort to an address that clients can reach; clients in another network "
           "need externalAddress and the NameServer's externalListenPort");
+  }
+}
+
+void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
+  std::map<std::string, std::string> versions;  // Maps each protocol version to one broker that runs it.
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (!broker.probe_status.ok()) {
+      ReportFailedProbe(broker, findings);
       continue;
     }
-
     versions.emplace(ValueOf(broker.runtime, "brokerVersionDesc"), LocationOf(broker));
     ExamineDisk(broker, findings);
     ExamineRepairs(broker, findings);
@@ -425,7 +438,7 @@ void ExamineRoutes(const ClusterSnapshot& snapshot, FindingList& findings) {
   std::set<std::string> alive;
   for (const BrokerSnapshot& broker : snapshot.brokers) {
     const bool denied = broker.probe_status.code() == StatusCode::kPermissionDenied;
-    if (broker.probe_status.ok() || denied) alive.insert(broker.name);
+    if (broker.probe_status.ok() || denied || HasFailedToReport(broker)) alive.insert(broker.name);
   }
   std::map<std::string, std::vector<std::string>> dead;  // Broker name to topics.
   for (const RoutedTopic& route : snapshot.routes) {

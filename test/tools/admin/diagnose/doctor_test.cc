@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
+#include "remoting/protocol/codes.h"
 #include "tools/admin/diagnose/cluster_findings.h"
 
 namespace orbitmq::tools {
@@ -133,6 +134,16 @@ TEST(Doctor, ServersThatDenyAccess_AreNotReportedAsDown) {
   constexpr std::string_view kDenied = ": not checked, because access is denied: no\n";
   EXPECT_EQ(FindingsText(snapshot), StrCat("E 10.0.0.8:9876", kDenied, "E a 10.0.0.1:10911", kDenied,
                                            "E a 10.0.0.2:10911", kDenied, "E controller k:1", kDenied));
+}
+
+TEST(Doctor, BrokersThatRespondWithAnError_AreNotReportedAsDown) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  for (BrokerSnapshot& broker : snapshot.brokers)
+    broker.probe_status =
+        Status(StatusCode::kInternal, "early").WithWireCode(proto::ResponseCode::kSystemError);
+  EXPECT_EQ(FindingsText(snapshot),
+            "E a 10.0.0.1:10911: not checked, because it responded: early\n"
+            "E a 10.0.0.2:10911: not checked, because it responded: early\n");
 }
 
 TEST(Doctor, NameServersThatDisagree_AreReported) {
