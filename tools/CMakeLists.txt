@@ -106,6 +106,7 @@ orbitmq_module(NAME admin COLD
     admin/query/topics/topic_retention.cc
     admin/query/topics/topic_view.cc
     admin/query/topics/traffic.cc
+    admin/text/durations.cc
     admin/text/java_format.cc
     admin/text/java_text.cc
     admin/text/running_info_text.cc
@@ -191,6 +192,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/security_directory.cc
     mqadmin/security/user.cc
     mqadmin/security/user_file.cc
+    mqadmin/session/election_wait.cc
     mqadmin/session/export_file.cc
     mqadmin/session/session.cc
     mqadmin/setup/cluster_bucket.cc
@@ -200,6 +202,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/setup/init_cluster.cc
     mqadmin/text/line_source.cc
     mqadmin/text/output.cc
+    mqadmin/text/plain_table.cc
     mqadmin/text/tool_time.cc
     mqadmin/topics/stats.cc
     mqadmin/topics/top.cc

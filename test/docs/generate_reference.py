@@ -174,6 +174,9 @@ def unsupported_page(keys, tables):
 def flag_table(options):
     needs = {"required": " Required.", "oneOf": " Exactly one of the options with this note is required.",
              "anyOf": " At least one of the options with this note is required."}
+    if any(option["value"] == "<cluster>" and option["requirement"] in needs for option in options):
+        needs["oneOf"] = " Use at most one of the options with this note."
+        needs["anyOf"] = ""
     rows = []
     for option in options:
         flags = [f"-{option['shortName']}"] * bool(option["shortName"]) + [f"--{option['name']}"]

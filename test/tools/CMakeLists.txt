@@ -59,6 +59,14 @@ orbitmq_script_test(NAME mqadmin_controller LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_controller_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_everyday LABEL e2e OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_everyday_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_election LABEL e2e-long OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_election_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqcontroller mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_networks LABEL e2e-long OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_networks_test.py"
           "${PROJECT_BINARY_DIR}/bin"

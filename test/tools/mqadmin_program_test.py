@@ -195,7 +195,7 @@ def java_mqadmin_quirks_are_fixed(fixture):
     fixture.run("queryMsgByKey", "-t", "Halves", "-k", "untraced", "-l", "any", "-b", "2026-01-31T13:45:10Z",
                 "-e", "2126-01-31")
     for args in (("printMsg", "-t", "Halves", "-c", "GBK"), ("updateTopic", "-t", "Halves", "-r", "four"),
-                 ("updateTopic", "-t", "Halves"), ("consumeMessage", "-t", "Halves", "-s", "soon")):
+                 ("consumeMessage", "-t", "Halves", "-s", "soon")):
         fixture.run(*args, code=2)
 
 

@@ -91,7 +91,7 @@ class Terminal:
 def colours_are_for_terminals(fixture):
     with Terminal(fixture, "clusterList") as terminal:
         shown, code = terminal.wait()
-        assert code == 0 and "\033[1m#Cluster Name" in shown, shown
+        assert code == 0 and "\033[1mCLUSTER" in shown, shown
     with Terminal(fixture, "clusterList", NO_COLOR="1") as terminal:
         shown, code = terminal.wait()
         assert code == 0 and "\033" not in shown, shown
@@ -174,7 +174,7 @@ def delete_prompts_for_confirmation(fixture):
 
 @case
 def watch_refreshes_output(fixture):
-    with Terminal(fixture, "topicList", "--watch", "1") as terminal:
+    with Terminal(fixture, "topicList", "--all", "--watch", "1") as terminal:
         terminal.wait_for(lambda text: text.count("\033[H\033[2J") >= 3 and text.count("TBW102") >= 2)
         assert re.search(r"\d\d:\d\d:\d\d  mqadmin topicList, every 1 s\r\n", terminal.text), terminal.text
     # A narrow terminal truncates each row to one line. ^C between refreshes ends with a newline.
@@ -471,7 +471,7 @@ def bash_completes(fixture):
 
 @case
 def help_man_and_completion_come_from_one_table(fixture):
-    listed = fixture.run("help").stdout
+    listed = fixture.run("help", "all").stdout
     commands = re.findall(r"^   (\w+) ", listed, re.M)
     assert len(commands) > 50, listed
     for command in commands:

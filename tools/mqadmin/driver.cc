@@ -21,6 +21,15 @@ namespace orbitmq::tools {
 namespace {
 
 constexpr int kJavaExitUsage = 1;
+constexpr char kLocalNameServer[] = "127.0.0.1:9876";
+
+// Such a server may belong to another cluster than the local NameServer does.
+bool HasServerOption(const CommandSpec& command, const Arguments& arguments) {
+  return std::ranges::any_of(command.options, [&arguments](const CliOption& option) {
+    return (option.kind == ValueKind::kAddress || option.kind == ValueKind::kServers) &&
+           arguments.Has(option.name);
+  });
+}
 
 // An error identifies its server only by the address in its text.
 bool NamesServer(std::string_view text, const Endpoint& server) {
@@ -148,7 +157,7 @@ int Driver::Dispatch(std::span<const std::string> words) {
     return Dispatch(*ordered);
   }
   const CommandSpec* command = FindCommand(first);
-  if (command == nullptr) return UnknownCommand(first);
+  if (command == nullptr) return UnknownCommand(words);
   const auto arguments = Arguments::Parse(*command, words.subspan(1));
   if (!arguments.ok()) return ReportUsageError(command, arguments.status().text());
   if (arguments->Has("help")) return ShowHelp(*command);
@@ -180,12 +189,16 @@ int Driver::Complete(std::span<const std::string> words) {
 }
 
 int Driver::Help(std::span<const std::string> words) {
-  for (const std::string& word : words) {
-    if (word.starts_with('-')) continue;
-    const CommandSpec* command = FindCommand(word);
-    return command == nullptr ? UnknownCommand(word) : ShowHelp(*command);
+  bool all = java_exit_;  // Scripts for Apache's tool may search the list.
+  for (size_t i = 0; i < words.size(); ++i) {
+    if (words[i] == "all" || words[i] == "--all") {
+      all = true;
+    } else if (!words[i].starts_with('-')) {
+      const CommandSpec* command = FindCommand(words[i]);
+      return command == nullptr ? UnknownCommand(words.subspan(i)) : ShowHelp(*command);
+    }
   }
-  deps_.out << (json_ ? HelpListJson().text() + "\n" : HelpList());
+  deps_.out << (json_ ? HelpListJson().text() + "\n" : all ? HelpList() : EverydayHelp());
   return kExitSuccess;
 }
 
@@ -194,17 +207,17 @@ int Driver::ShowHelp(const CommandSpec& command) {
   return kExitSuccess;
 }
 
-int Driver::UnknownCommand(const std::string& name) {
-  const std::string text = StrCat("The sub command ", Printable(name), " not exist.");
-  const CommandSpec* nearest = NearestCommand(name);
+int Driver::UnknownCommand(std::span<const std::string> words) {
+  const std::string text = StrCat("The sub command ", Printable(words.front()), " not exist.");
+  const CommandSpec* nearest = IntendedCommand(words);
   if (java_exit_ && !json_) {
     deps_.out << text << "\n";
     return kExitSuccess;
   }
-  const std::string suggestion =
-      nearest == nullptr ? std::string() : StrCat(" Did you mean ", nearest->name, "?");
-  const int code =
-      ReportUsageError(nullptr, StrCat(text, suggestion, " Run 'mqadmin help' for a list of commands."));
+  const std::string advice = nearest == nullptr ? " Run 'mqadmin help' for a list of commands."
+                                                : StrCat(" Did you mean ", nearest->name,
+                                                         "? For example: ", SimplestExample(*nearest));
+  const int code = ReportUsageError(nullptr, text + advice);
   return java_exit_ ? kExitSuccess : code;
 }
 
@@ -238,9 +251,11 @@ Result<AdminConnection::Options> Driver::ResolveConnection(const CommandSpec& co
     const auto contexts = Contexts::Load(deps_.env.files(), process.contexts_path);
     if (!contexts.ok()) return contexts.status();
     if (name.empty()) name = contexts->current;
-    if (name.empty() && command.needs != ServerRequirement::kNameServerOptional)
-      return UsageError(kNoNameServer);
-    if (!name.empty()) {
+    if (name.empty()) {
+      uses_local_name_server_ =
+          command.needs == ServerRequirement::kNameServer || !HasServerOption(command, arguments);
+      if (uses_local_name_server_) addresses = kLocalNameServer;
+    } else {
       auto servers = contexts->Find(name);
       if (!servers.ok()) return servers.status();
       if (addresses.empty()) addresses = *std::move(servers);
@@ -250,7 +265,7 @@ Result<AdminConnection::Options> Driver::ResolveConnection(const CommandSpec& co
   }
   AdminConnection::Options options;
   if (!addresses.empty()) {
-    auto servers = ParseEndpoints(addresses);
+    auto servers = ParseEndpoints(WithNameServerPorts(addresses));
     if (!servers.ok()) return from_env ? servers.status().Annotate("NAMESRV_ADDR") : servers.status();
     for (Endpoint& server : *servers) {
       auto& all = options.name_servers;
@@ -334,7 +349,7 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
                    .errors = deps_.errors,
                    .input = deps_.input},
                   admin);
-  Status status = command.run(session);
+  Status status = session.RunCommand();
   if (status.ok()) {
     status = session.server_failure();
   } else if (status.text().find(session.server_failure().text()) == std::string_view::npos) {
@@ -351,6 +366,9 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
 
 std::string Driver::WithRemedy(const Status& why) const {
   if (client::IsAccessDenial(why)) return StrCat(why.text(), DenialRemedy(signed_));
+  if (uses_local_name_server_ && AdminConnection::Unreachable(why) &&
+      NamesServer(why.text(), name_servers_.front()))
+    return StrCat(why.text(), "; ", kNoNameServer);
   const bool may_need_tls = !tls_ && why.reason() == Reason::kClosedByPeer;
   return StrCat(why.text(), Remedy(why, tls_, name_servers_),
                 may_need_tls ? UnusedContextRemedy(deps_.env.files(), deps_.process.contexts_path) : "");

@@ -40,7 +40,8 @@ class Driver final {
   int Complete(std::span<const std::string> words);
   int Help(std::span<const std::string> words);
   int ShowHelp(const CommandSpec& command);
-  int UnknownCommand(const std::string& name);
+  // `words` begins with the unknown name.
+  int UnknownCommand(std::span<const std::string> words);
   int ReportUsageError(const CommandSpec* command, std::string_view text);
   int RunCommand(const CommandSpec& command, const Arguments& arguments);
   int RunOnce(const CommandSpec& command, const Arguments& arguments, AdminConnection& admin);
@@ -60,6 +61,7 @@ class Driver final {
   bool tls_ = false;        // Whether this run's connections use TLS.
   bool signed_ = false;     // Whether this run's requests are signed.
   std::vector<Endpoint> name_servers_;
+  bool uses_local_name_server_ = false;  // The user has named no NameServer.
 };
 
 // Maps the final status of a command to the exit code.

@@ -68,18 +68,54 @@ TEST_F(MqadminDriverTest, UnknownCommand_SuggestsTheNearest) {
   EXPECT_EQ(out_.str(), "The sub command topiclst not exist.\n");
 }
 
-TEST_F(MqadminDriverTest, NoArguments_ListsCommandsLikeJava) {
+TEST_F(MqadminDriverTest, PhraseOfAnotherTool_SuggestsTheCommand) {
+  const std::pair<Args, std::string> cases[] = {{{"topic", "create", "orders"}, "updateTopic"},
+                                                {{"createTopic", "-t", "T"}, "updateTopic"},
+                                                {{"delete-topic"}, "deleteTopic"},
+                                                {{"-n", "h", "list", "topics"}, "topicList"},
+                                                {{"group", "lag"}, "consumerProgress"},
+                                                {{"help", "group", "seek"}, "resetOffsetByTime"},
+                                                {{"topic"}, "topicList"},
+                                                {{"pub", "orders"}, "produce"},
+                                                {{"updateTopicPrem"}, "updateTopicPerm"}};
+  for (const auto& [args, command] : cases) {
+    EXPECT_EQ(Run(args), kExitUsage);
+    EXPECT_NE(errors_.str().find(StrCat("Did you mean ", command, "? For example: mqadmin ", command)),
+              std::string::npos)
+        << errors_.str();
+  }
+  for (const char* word : {"", "-", "_", "xyzzy"}) EXPECT_EQ(Run({word, "create"}), kExitUsage) << word;
+}
+
+TEST_F(MqadminDriverTest, Help_ListsEverydayCommandsWithValidExamples) {
   EXPECT_EQ(Run({}), 0);
-  EXPECT_TRUE(out_.str().starts_with("The most commonly used mqadmin commands are:\n")) << out_.str();
-  EXPECT_NE(out_.str().find("   topicList                           "), std::string::npos);
+  const std::string help = out_.str();
+  int examples = 0;
+  for (const std::string_view line : Split(help, '\n')) {
+    EXPECT_LE(line.size(), 80U) << line;
+    if (!line.starts_with("  ")) continue;
+    Args words;
+    for (const std::string_view word : Split(line.substr(2, line.find("  ", 2) - 2), ' '))
+      words.emplace_back(word);
+    ASSERT_NE(FindCommand(words[0]), nullptr) << line;
+    EXPECT_TRUE(Arguments::Parse(*FindCommand(words[0]), std::span(words).subspan(1)).ok()) << line;
+    ++examples;
+  }
+  EXPECT_EQ(examples, 17);
+}
+
+TEST_F(MqadminDriverTest, HelpAll_ListsCommandsLikeJava) {
+  for (const Args& args : {Args{"help", "all"}, Args{"help", "--all"}, Args{"help", "--java-exit"}}) {
+    EXPECT_EQ(Run(args), 0);
+    EXPECT_TRUE(out_.str().starts_with("The most commonly used mqadmin commands are:\n")) << out_.str();
+    EXPECT_NE(out_.str().find("   allocateMQ                          "), std::string::npos);
+  }
 }
 
 TEST_F(MqadminDriverTest, UsageError_ExitsWith2Or1InJavaMode) {
   EXPECT_EQ(Run({"topicStatus"}), kExitUsage);
   EXPECT_NE(errors_.str().find("topicStatus: missing required option -t/--topic"), std::string::npos);
   EXPECT_EQ(Run({"topicStatus", "--java-exit"}), 1);
-  EXPECT_EQ(Run({"topicList"}), kExitUsage) << "no NameServer is known";
-  EXPECT_NE(errors_.str().find("no NameServer specified"), std::string::npos) << errors_.str();
 }
 
 TEST_F(MqadminDriverTest, UnreachableNameServer_ExitsWith3) {
@@ -120,15 +156,16 @@ TEST_F(MqadminDriverTest, Contexts_AreSavedAndSelected) {
   EXPECT_NE(errors_.str().find("127.0.0.1:4"), std::string::npos) << errors_.str();
   EXPECT_EQ(Run({"topicList", "--context", "test"}), kExitUnreachable);
   EXPECT_NE(errors_.str().find("127.0.0.1:3"), std::string::npos) << errors_.str();
+  EXPECT_EQ(Run({"topicList", "--context", ""}), kExitUsage);
   EXPECT_EQ(Run({"context", "use", "none"}), kExitFailed);
   EXPECT_NE(errors_.str().find("available contexts: prod, test"), std::string::npos) << errors_.str();
   EXPECT_EQ(Run({"context", "delete", "prod"}), 0);
   EXPECT_EQ(Run({"context", "set", "a b", "127.0.0.1:1"}), kExitUsage);
-  EXPECT_EQ(Run({"context", "set", "x", "nowhere"}), kExitUsage);
+  EXPECT_EQ(Run({"context", "set", "x", "no,where"}), kExitUsage);
 }
 
 TEST_F(MqadminDriverTest, CorruptContextsFile_ErrorNamesTheLine) {
-  ASSERT_TRUE(WriteFileAtomically(env_->files(), process_.contexts_path, "# ok\nprod = nowhere\n").ok());
+  ASSERT_TRUE(WriteFileAtomically(env_->files(), process_.contexts_path, "# ok\nprod = no,where\n").ok());
   EXPECT_EQ(Run({"topicList"}), kExitFailed);
   EXPECT_NE(errors_.str().find("line 2"), std::string::npos) << errors_.str();
 }
@@ -198,7 +235,6 @@ TEST_F(MqadminConventionsTest, Json_CoversHelpVersionAndUsageErrors) {
   EXPECT_EQ(json({"topicStatus", "--json", "--java-exit"}, 1),
             "{\"error\":\"missing required option -t/--topic: topic name\"}\n");
   EXPECT_TRUE(json({"topiclst", "--json"}, kExitUsage).starts_with("{\"error\":\"The sub command topiclst"));
-  EXPECT_TRUE(json({"topicList", "--json"}, kExitUsage).starts_with("{\"error\":\"no NameServer specified"));
   EXPECT_TRUE(json({"topicList", "-n", "127.0.0.1:1", "--json"}, kExitUnreachable)
                   .starts_with("{\"error\":\"127.0.0.1:1: "));
 }

@@ -79,7 +79,6 @@ TEST(MqadminArguments, NegativeNumber_IsAValue) {
 
 TEST(MqadminArguments, UsageError_NamesOptionAndRemedy) {
   EXPECT_EQ(Rejection({"-c", "C"}), "missing required option -t/--topic: the topic");
-  EXPECT_EQ(Rejection({"-t", "T"}), "specify exactly one of -b/--brokerAddr and -c/--clusterName");
   EXPECT_EQ(Rejection({"-t", "T", "-c", "C", "-b", "h:1"}),
             "specify exactly one of -b/--brokerAddr and -c/--clusterName");
   EXPECT_EQ(Rejection({"-t", "-c", "C"}), "option -t/--topic requires a value: the topic");
@@ -94,11 +93,55 @@ TEST(MqadminArguments, UsageError_NamesOptionAndRemedy) {
   EXPECT_NE(Rejection({"-t", "T", "-b", "nowhere"}).find("-b/--brokerAddr"), std::string::npos);
 }
 
+TEST(MqadminArguments, OmittedCluster_IsNeededOnlyWhereOmittingItMeansNothing) {
+  const auto omits_cluster = [](std::string_view command, const Args& args) {
+    return Arguments::Parse(*FindCommand(command), args).value().omits_cluster();
+  };
+  EXPECT_TRUE(omits_cluster("updateTopic", {"-t", "T"}));
+  EXPECT_TRUE(omits_cluster("deleteTopic", {"-t", "T"}));
+  EXPECT_TRUE(omits_cluster("getBrokerConfig", {}));
+  EXPECT_TRUE(omits_cluster("extendTopics", {"-bn", "b", "--all"}));
+  EXPECT_FALSE(omits_cluster("updateTopic", {"-t", "T", "-b", "h:1"}));
+  EXPECT_FALSE(omits_cluster("updateTopic", {"-t", "T", "-c", "C"}));
+  EXPECT_FALSE(omits_cluster("topicStatus", {"-t", "T"}));
+  EXPECT_FALSE(omits_cluster("timers", {}));
+  EXPECT_FALSE(Arguments::Parse(*FindCommand("extendTopics"), Args{"-bn", "b"}).ok());
+}
+
+TEST(MqadminArguments, Durations_AreConvertedToTheOptionsUnit) {
+  const auto parsed = Parse({"-t", "T", "--watch", "7d", "--rpc-timeout", "2s"});
+  ASSERT_TRUE(parsed.ok()) << parsed.status().text();
+  EXPECT_EQ(parsed->Number("watch", 0), 7 * 86400);
+  EXPECT_EQ(parsed->Number("rpc-timeout", 0), 2000);
+  EXPECT_EQ(Rejection({"-t", "T", "--watch", "1500ms"}),
+            "option --watch: '1500ms' is not a whole number of seconds");
+  for (const char* value : {"30d", "9223372036854775807ms", "-1s", "1w", ""})
+    EXPECT_FALSE(Parse({"-t", "T", "--rpc-timeout", value}).ok()) << value;
+}
+
+TEST(MqadminArguments, NameServerWithoutPort_GetsTheStandardOne) {
+  EXPECT_EQ(Parse({"-t", "T", "-n", "a; b:1;[::1];"}).value().Text("namesrvAddr"), "a:9876; b:1;[::1]:9876;");
+  for (const char* value : {"9876", "a,b", "a:", ";"})
+    EXPECT_FALSE(Parse({"-t", "T", "-n", value}).ok()) << value;
+  EXPECT_FALSE(Arguments::Parse(*FindCommand("getControllerMetaData"), Args{"-a", "host"}).ok());
+}
+
+TEST(MqadminArguments, RelativeTime_CountsFromNow) {
+  auto parsed = Arguments::Parse(*FindCommand("printMsg"), Args{"-t", "T", "-b", "-10m", "-e", "now"});
+  ASSERT_TRUE(parsed.ok()) << parsed.status().text();
+  parsed->set_now(1'000'000);
+  EXPECT_EQ(parsed->Time("beginTimestamp", 0), 400'000);
+  EXPECT_EQ(parsed->Time("endTimestamp", 0), 1'000'000);
+  EXPECT_EQ(*ParseToolTime("+2h", 5), 7'200'005);
+  EXPECT_EQ(ParseToolTime("7d", 0).status().text(),
+            "'7d' is a duration; write -7d for a time in the past, or +7d for one in the future");
+  for (const char* text : {"-", "--10m", "-10x", "-9223372036854775807ms"})
+    EXPECT_FALSE(ParseToolTime(text, 0).ok()) << text;
+}
+
 TEST(MqadminArguments, BrokerAndCluster_BothAllowedWhereJavaAllowsBoth) {
   EXPECT_TRUE(Arguments::Parse(kAny, Args{"-b", "h:1", "-c", "C"}).ok());
   EXPECT_TRUE(Arguments::Parse(kAny, Args{"-c", "C"}).ok());
-  EXPECT_EQ(Arguments::Parse(kAny, Args{}).status().text(),
-            "specify at least one of -b/--brokerAddr and -c/--clusterName");
   for (const char* name : {"updateTopicPerm", "deleteSubGroup", "setConsumeMode", "updateSubGroup",
                            "getBrokerConfig", "updateBrokerConfig", "exportMetadata", "haStatus"}) {
     size_t any = 0;
@@ -168,16 +211,16 @@ TEST(JavaFormat, FrontCharacters_DoesNotSplitCharacters) {
 }
 
 TEST(JavaFormat, ToolTime_RoundTrips) {
-  EXPECT_EQ(*ParseToolTime("1700000000123"), 1700000000123);
-  const auto local = ParseToolTime("2026-01-31#13:45:10:123");
+  EXPECT_EQ(*ParseToolTime("1700000000123", 0), 1700000000123);
+  const auto local = ParseToolTime("2026-01-31#13:45:10:123", 0);
   ASSERT_TRUE(local.ok());
   EXPECT_EQ(HumanMillis(*local), "2026-01-31 13:45:10,123");
-  EXPECT_EQ(HumanMillis(*ParseToolTime("2026-01-31 13:45")), "2026-01-31 13:45:00,000");
-  EXPECT_EQ(HumanMillis(*ParseToolTime("2026-01-31T13:45:10.123")), "2026-01-31 13:45:10,123");
-  EXPECT_EQ(*ParseToolTime("2023-11-14T22:13:20Z"), 1700000000000);
+  EXPECT_EQ(HumanMillis(*ParseToolTime("2026-01-31 13:45", 0)), "2026-01-31 13:45:00,000");
+  EXPECT_EQ(HumanMillis(*ParseToolTime("2026-01-31T13:45:10.123", 0)), "2026-01-31 13:45:10,123");
+  EXPECT_EQ(*ParseToolTime("2023-11-14T22:13:20Z", 0), 1700000000000);
   EXPECT_EQ(HumanSeconds(*local), "2026-01-31 13:45:10");
   for (const char* text : {"", "soon", "2026-13-01#00:00:00:000", "2026-02-30", "1x"}) {
-    EXPECT_FALSE(ParseToolTime(text).ok()) << text;
+    EXPECT_FALSE(ParseToolTime(text, 0).ok()) << text;
   }
 }
 
@@ -204,6 +247,16 @@ TEST(JavaText, VersionName_MatchesJava) {
                                                     {100000, "HIGHER_VERSION"}}) {
     EXPECT_EQ(proto::VersionName(number), name);
   }
+}
+
+TEST(JavaText, ParseAttributes_ConvertsDurations) {
+  EXPECT_EQ(
+      JavaMapText(*ParseAttributes("+reserve.time=7d,+dedup.window=5m,+lite.topic.expiration=2h,+x=7d")),
+      "{+dedup.window=300, +lite.topic.expiration=120, +reserve.time=168, +x=7d}");
+  EXPECT_EQ(JavaMapText(*ParseAttributes("+reserve.time=-1,-dedup.window")),
+            "{+reserve.time=-1, -dedup.window=}");
+  EXPECT_EQ(ParseAttributes("+reserve.time=90m").status().text(),
+            "attribute reserve.time: '90m' is not a whole number of hours");
 }
 
 TEST(JavaText, ParseAttributes_AcceptsOnlyValidSyntax) {
@@ -263,7 +316,7 @@ TEST(LineFormat, EveryPlaceholder_IsFilled) {
   EXPECT_EQ(format->Apply(SampleMessage()), "T b 3 17 k1 k2 red x=1,y=2 hello 5 ID%\tA\n");
   EXPECT_EQ(LineFormat::Parse("%k|%g|%p")->Apply(ShownMessage()), "||");
   ShownMessage dated;
-  dated.view.store_time = FromEpochMillis(*ParseToolTime("2026-01-31#13:45:10:123"));
+  dated.view.store_time = FromEpochMillis(*ParseToolTime("2026-01-31#13:45:10:123", 0));
   EXPECT_EQ(LineFormat::Parse("%d")->Apply(dated), "2026-01-31 13:45:10,123");
 }
 

@@ -33,7 +33,7 @@ ProducerOptions ToolProducerOptions(Cluster& cluster) {
   return options;
 }
 
-Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::string& topic) {
+Result<proto::TopicRouteData> RouteForSending(Cluster& cluster, const std::string& topic) {
   auto route = cluster.Route(topic);
   if (!route.ok() && route.status().wire_code() == proto::ResponseCode::kTopicNotExist) {
     const Status unknown = route.status();
@@ -43,6 +43,11 @@ Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::strin
       data.write_queue_nums = std::min(data.write_queue_nums, kDefaultTopicQueues);
     }
   }
+  return route;
+}
+
+Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::string& topic) {
+  const auto route = RouteForSending(cluster, topic);
   if (!route.ok()) return route.status();
   auto queues = QueuesOfRoute(*route, topic, proto::kPermWrite);
   if (queues.empty()) {

@@ -16,8 +16,10 @@
 
 namespace orbitmq::tools {
 
-// Returns the writable queues of a topic with their masters, sorted. If the topic has no route, falls back to
-// the route of TBW102 like the Java producer; the broker then creates the topic.
+// If the topic has no route, falls back to the route of TBW102 like the Java producer; the broker then
+// creates the topic.
+Result<proto::TopicRouteData> RouteForSending(Cluster& cluster, const std::string& topic);
+// Returns the writable queues of that route with their masters, sorted. Fails if there are none.
 Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::string& topic);
 
 // Options for an SDK producer that uses the cluster's servers and timeout.
@@ -82,6 +84,11 @@ class MessageTally final {
   void AwaitAll() {
     std::unique_lock<std::mutex> lock(mutex_);
     changed_.wait(lock, [this] { return sends_in_flight_ == 0; });
+  }
+  // Returns true once fewer than `count` sends are in flight, or false after `timeout`.
+  bool AwaitFewerThan(int64_t count, Duration timeout) {
+    std::unique_lock<std::mutex> lock(mutex_);
+    return changed_.wait_for(lock, timeout, [this, count] { return sends_in_flight_ < count; });
   }
   void Add(size_t bytes, Duration took, SendStatus status = SendStatus::kOk) {
     const std::lock_guard<std::mutex> lock(mutex_);

@@ -2,8 +2,26 @@
 #include "tools/admin/text/java_text.h"
 
 #include "common/base/strings.h"
+#include "tools/admin/text/durations.h"
 
 namespace orbitmq::tools {
+namespace {
+
+// Brokers accept only a number for these attributes.
+constexpr std::pair<std::string_view, DurationUnit> kDurationAttributes[] = {
+    {"reserve.time", kInHours}, {"lite.topic.expiration", kInMinutes}, {"dedup.window", kInSeconds}};
+
+Result<std::string> AttributeValue(std::string_view name, std::string_view text) {
+  for (const auto& [attribute, unit] : kDurationAttributes) {
+    if (attribute != name) continue;
+    const auto count = ParseDurationIn(unit, text);
+    if (!count.ok()) return count.status().Annotate(StrCat("attribute ", name));
+    return StrCat(*count);
+  }
+  return std::string(text);
+}
+
+}  // namespace
 
 std::string JavaMapText(const std::map<std::string, std::string>& map) {
   std::string out = "{";
@@ -32,6 +50,15 @@ std::string TopicConfigText(const proto::TopicConfig& topic) {
                 ", attributes=", JavaMapText(topic.attributes), "]");
 }
 
+std::string AttributeText(std::string_view name, std::string_view value) {
+  if (value.empty()) return std::string(name);
+  for (const auto& [attribute, unit] : kDurationAttributes) {
+    if (name.substr(name.starts_with('+') ? 1 : 0) == attribute && !value.starts_with('-'))
+      return StrCat(name, "=", value, " ", unit.plural);
+  }
+  return StrCat(name, "=", value);
+}
+
 Result<std::map<std::string, std::string>> ParseAttributes(std::string_view text) {
   std::map<std::string, std::string> attributes;
   for (const std::string_view piece : Split(text, ',')) {
@@ -43,7 +70,9 @@ Result<std::map<std::string, std::string>> ParseAttributes(std::string_view text
                     StrCat("invalid attribute '", Printable(piece),
                            "'; use +key=value to set an attribute or -key to remove it"));
     }
-    if (!attributes.emplace(key, sets ? piece.substr(equals + 1) : "").second) {
+    auto value = sets ? AttributeValue(key.substr(1), piece.substr(equals + 1)) : std::string();
+    if (!value.ok()) return value.status();
+    if (!attributes.emplace(key, *std::move(value)).second) {
       return Status(StatusCode::kInvalidArgument,
                     StrCat("attribute ", Printable(key), " is specified more than once"));
     }

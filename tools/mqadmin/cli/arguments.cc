@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqadmin/cli/arguments.h"
 
+#include <utility>
+
 #include "common/base/endpoint.h"
 #include "common/base/strings.h"
+#include "tools/admin/text/durations.h"
 #include "tools/admin/text/java_format.h"
+#include "tools/mqadmin/cli/contexts.h"
 #include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
@@ -45,7 +49,7 @@ Status CheckValue(const CliOption& option, std::string_view value) {
       if (ParseBool(value)) return {};
       return Invalid(StrCat("'", Printable(value), "' is neither true nor false"));
     case ValueKind::kTime:
-      return ParseToolTime(value).status();
+      return ParseToolTime(value, 0).status();
     case ValueKind::kPerm:
       if (value.size() == 1 && value[0] >= '0' && value[0] <= '7') return {};
       return Invalid(StrCat("'", Printable(value),
@@ -53,15 +57,18 @@ Status CheckValue(const CliOption& option, std::string_view value) {
     case ValueKind::kAddress:
       return ParseEndpoint(value).status();
     case ValueKind::kServers:
+    case ValueKind::kNameServers:
       return ParseEndpoints(value).status();
     case ValueKind::kChoice:
       return CheckChoice(option, value);
     case ValueKind::kText:
     case ValueKind::kPath:
     case ValueKind::kFlag:
+    case ValueKind::kSeconds:
+    case ValueKind::kMillis:
     case ValueKind::kCommand:
-    case ValueKind::kContext:
       return {};
+    case ValueKind::kContext:  // An unset shell variable must not select another cluster.
     case ValueKind::kTopic:
     case ValueKind::kGroup:
     case ValueKind::kCluster:
@@ -69,6 +76,22 @@ Status CheckValue(const CliOption& option, std::string_view value) {
       return CheckName(value);
   }
   return {};
+}
+
+// Returns the checked value in the form that commands read: durations as numbers, and addresses with ports.
+Result<std::string> CanonicalValue(const CliOption& option, std::string_view given) {
+  std::string value =
+      option.kind == ValueKind::kNameServers ? WithNameServerPorts(given) : std::string(given);
+  if (option.kind == ValueKind::kSeconds || option.kind == ValueKind::kMillis) {
+    const DurationUnit unit = option.kind == ValueKind::kSeconds ? kInSeconds : kInMillis;
+    const auto count = ParseDurationIn(unit, given);
+    if (!count.ok()) return count.status();
+    if (!std::in_range<int32_t>(*count))
+      return Invalid(StrCat("'", given, "' is out of range; the limit is ", INT32_MAX, " ", unit.plural));
+    value = StrCat(*count);
+  }
+  if (Status valid = CheckValue(option, value); !valid.ok()) return valid;
+  return value;
 }
 
 // Splits a command line into options and positional arguments.
@@ -227,6 +250,7 @@ std::string_view ValueName(ValueKind kind) {
     case ValueKind::kAddress:
       return "<host:port>";
     case ValueKind::kServers:
+    case ValueKind::kNameServers:
       return "<host:port;..>";
     case ValueKind::kInt:
     case ValueKind::kLong:
@@ -235,6 +259,9 @@ std::string_view ValueName(ValueKind kind) {
       return "<true|false>";
     case ValueKind::kTime:
       return "<time>";
+    case ValueKind::kSeconds:
+    case ValueKind::kMillis:
+      return "<duration>";
     case ValueKind::kPerm:
       return "<0..7>";
     case ValueKind::kPath:
@@ -304,12 +331,10 @@ Result<Arguments> Arguments::Parse(const CommandSpec& command, std::span<const s
     if (option.kind == ValueKind::kFlag && !value.empty()) {
       return Invalid(StrCat("option ", OptionLabel(option), " takes no value"));
     }
-    value = Trim(value);
-    if (const Status checked = CheckValue(option, value); !checked.ok()) {
-      return Invalid(StrCat("option ", OptionLabel(option), ": ", checked.text()));
-    }
-    const auto [at, inserted] = arguments.values_.emplace(option.name, value);
-    if (!inserted && at->second != value)
+    const auto checked = CanonicalValue(option, Trim(value));
+    if (!checked.ok()) return Invalid(StrCat("option ", OptionLabel(option), ": ", checked.status().text()));
+    const auto [at, inserted] = arguments.values_.emplace(option.name, *checked);
+    if (!inserted && at->second != *checked)
       return Invalid(StrCat("option ", OptionLabel(option), " is specified more than once"));
     return {};
   };
@@ -329,15 +354,25 @@ Result<Arguments> Arguments::Parse(const CommandSpec& command, std::span<const s
   std::vector<std::string> alternatives;
   size_t given = 0;
   bool exactly_one = true;
+  std::string_view cluster_alternative;
   for (const CliOption& option : command.options) {
     if (option.need == Need::kRequired && !arguments.Has(option.name)) {
+      if (DefaultsToOnlyCluster(option)) {
+        arguments.omitted_cluster_ = option.name;
+        continue;
+      }
       return Invalid(StrCat("missing required option ", OptionLabel(option), ": ", option.text));
     }
     if (option.need == Need::kOneOf || option.need == Need::kAnyOf) {
       exactly_one = option.need == Need::kOneOf;
       alternatives.push_back(OptionLabel(option));
       given += arguments.Has(option.name) ? 1 : 0;
+      if (DefaultsToOnlyCluster(option)) cluster_alternative = option.name;
     }
+  }
+  if (given == 0 && !cluster_alternative.empty()) {
+    arguments.omitted_cluster_ = cluster_alternative;
+    return arguments;
   }
   if (alternatives.empty() || given == 1 || (given > 1 && !exactly_one)) return arguments;
   return Invalid(StrCat(exactly_one ? "specify exactly one of " : "specify at least one of ",
@@ -362,7 +397,7 @@ bool Arguments::Bool(std::string_view name, bool fallback) const {
 int64_t Arguments::Time(std::string_view name, int64_t fallback) const {
   const auto at = values_.find(name);
   if (at == values_.end()) return fallback;
-  const auto time = ParseToolTime(at->second);
+  const auto time = ParseToolTime(at->second, now_ms_);
   return time.ok() ? *time : fallback;
 }
 

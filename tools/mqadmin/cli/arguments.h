@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "orbitmq/result.h"
@@ -39,12 +40,20 @@ class Arguments final {
   std::optional<T> OptionalNumber(std::string_view name) const {
     return Has(name) ? std::optional(static_cast<T>(Number(name, 0))) : std::nullopt;
   }
-  // Milliseconds since the Unix epoch.
+  // Milliseconds since the Unix epoch. A relative time counts from the one given to set_now.
   int64_t Time(std::string_view name, int64_t fallback) const;
+  void set_now(int64_t epoch_ms) { now_ms_ = epoch_ms; }
+
+  // True if the command needs a cluster and was given none; see DefaultsToOnlyCluster. The caller of Parse
+  // must then supply it.
+  bool omits_cluster() const { return !omitted_cluster_.empty(); }
+  void SupplyCluster(std::string name) { values_.emplace(omitted_cluster_, std::move(name)); }
 
  private:
   std::map<std::string, std::string, std::less<>> values_;
   std::vector<std::string> words_;
+  std::string_view omitted_cluster_;  // The option's name.
+  int64_t now_ms_ = 0;
 };
 
 // Moves the command name to the front. Global options that preceded it are placed after it in the form

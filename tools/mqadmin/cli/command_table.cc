@@ -6,14 +6,14 @@ namespace {
 
 constexpr CliOption kGlobal[] = {
     {"h", "help", ValueKind::kFlag, Need::kOptional, "show this help"},
-    {"n", "namesrvAddr", ValueKind::kServers, Need::kOptional,
+    {"n", "namesrvAddr", ValueKind::kNameServers, Need::kOptional,
      "NameServer addresses, separated by ';' (default: --context, then $NAMESRV_ADDR, then the current "
-     "context)"},
+     "context, then 127.0.0.1:9876); the default port is 9876"},
     {"", "context", ValueKind::kContext, Need::kOptional, "use the NameServers of this context"},
     {"", "json", ValueKind::kFlag, Need::kOptional,
      "print JSON instead of text: one object, or one per line if the command streams its results; message "
      "bodies that are not UTF-8 appear as bodyBase64"},
-    {"", "watch", ValueKind::kInt, Need::kOptional,
+    {"", "watch", ValueKind::kSeconds, Need::kOptional,
      "repeat the command at this interval, in seconds, until interrupted"},
     {"", "yes", ValueKind::kFlag, Need::kOptional,
      "skip the confirmation prompt for destructive changes (shown only on a terminal)"},
@@ -32,7 +32,8 @@ constexpr CliOption kGlobal[] = {
      "skip verification of the server's certificate and host name; implies --tls"},
     {"", "allow-plaintext", ValueKind::kFlag, Need::kOptional,
      "send credentials to other machines without TLS; anyone on the network can then use them"},
-    {"", "rpc-timeout", ValueKind::kInt, Need::kOptional, "request timeout in milliseconds (default: 5000)"},
+    {"", "rpc-timeout", ValueKind::kMillis, Need::kOptional,
+     "request timeout in milliseconds (default: 5000)"},
     {"", "java-exit", ValueKind::kFlag, Need::kOptional,
      "use the exit codes of Apache's mqadmin: 0 even on failure, 1 on a usage error"},
     {"", "java-defaults", ValueKind::kFlag, Need::kOptional,

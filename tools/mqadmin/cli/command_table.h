@@ -16,23 +16,26 @@ class Session;
 // The type of an option's value. It determines validation, the placeholder in help texts, and shell
 // completion.
 enum class ValueKind : uint8_t {
-  kFlag,     // The option has no value.
-  kText,     // Any text.
-  kTopic,    // A topic's name.
-  kGroup,    // A consumer group's name.
-  kCluster,  // A cluster's name.
-  kBroker,   // A broker's name.
-  kAddress,  // "host:port".
-  kServers,  // "host:port;host:port".
-  kInt,      // 32 bits.
-  kLong,     // 64 bits.
-  kBool,     // true or false.
-  kTime,     // Any format that ParseToolTime accepts.
-  kPerm,     // 0 to 7: the sum of 4 (read), 2 (write) and 1 (inherit).
-  kPath,     // A file or directory.
-  kChoice,   // One of CliOption::choices.
-  kCommand,  // A command's name.
-  kContext,  // The name of a context.
+  kFlag,         // The option has no value.
+  kText,         // Any text.
+  kTopic,        // A topic's name.
+  kGroup,        // A consumer group's name.
+  kCluster,      // A cluster's name.
+  kBroker,       // A broker's name.
+  kAddress,      // "host:port".
+  kServers,      // "host:port;host:port".
+  kNameServers,  // Like kServers, but the ports are optional.
+  kInt,          // 32 bits.
+  kLong,         // 64 bits.
+  kBool,         // true or false.
+  kTime,         // Any format that ParseToolTime accepts.
+  kSeconds,      // A number of seconds (32 bits), or a duration with a unit.
+  kMillis,       // The same for milliseconds.
+  kPerm,         // 0 to 7: the sum of 4 (read), 2 (write) and 1 (inherit).
+  kPath,         // A file or directory.
+  kChoice,       // One of CliOption::choices.
+  kCommand,      // A command's name.
+  kContext,      // The name of a context.
 };
 
 enum class Need : uint8_t {
@@ -52,6 +55,12 @@ struct CliOption {
   std::string_view text;       // A lower-case phrase without a full stop.
   std::string_view choices{};  // For kChoice: separated by '|'.
 };
+
+// Whether the only cluster is the option's default. That holds for each cluster option that is required,
+// alone or as an alternative; omitting an optional one has another meaning, such as "all clusters".
+constexpr bool DefaultsToOnlyCluster(const CliOption& option) {
+  return option.kind == ValueKind::kCluster && option.need != Need::kOptional;
+}
 
 // Describes a positional argument for shell completion.
 struct WordSpec {

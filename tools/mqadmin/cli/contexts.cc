@@ -32,7 +32,8 @@ Status ParseLine(std::string_view line, Contexts& contexts) {
   const std::string name(left.substr(0, space));
   if (Status valid = CheckContextName(name); !valid.ok()) return valid;
   if (space == std::string_view::npos) {
-    if (const auto servers = ParseEndpoints(value); !servers.ok()) return servers.status();
+    if (const auto servers = ParseEndpoints(WithNameServerPorts(value)); !servers.ok())
+      return servers.status();
     contexts.name_servers[name] = value;
     return {};
   }
@@ -106,6 +107,19 @@ std::string Contexts::CredentialsOf(const std::string& name) const {
 TlsSettings Contexts::TlsOf(const std::string& name) const {
   const auto at = tls.find(name);
   return at == tls.end() ? TlsSettings() : at->second;
+}
+
+std::string WithNameServerPorts(std::string_view addresses) {
+  std::vector<std::string> entries;
+  for (const std::string_view piece : Split(addresses, ';')) {
+    const std::string_view entry = Trim(piece);
+    // A number is more likely a port without a host.
+    const bool is_host =
+        entry.ends_with(']') ||
+        (!entry.empty() && entry.find(':') == std::string_view::npos && !ParseInt<int64_t>(entry));
+    entries.push_back(is_host ? StrCat(entry, ":9876") : std::string(piece));
+  }
+  return Join(entries, ";");
 }
 
 }  // namespace orbitmq::tools

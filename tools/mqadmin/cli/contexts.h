@@ -11,6 +11,10 @@
 
 namespace orbitmq::tools {
 
+// Adds the NameServer's standard port to each host in a list such as "a;b:1;[::1]" that has none. Leaves
+// invalid entries for ParseEndpoints to report.
+std::string WithNameServerPorts(std::string_view addresses);
+
 // A context is a named list of NameServer addresses with optional TLS settings and credentials.
 //
 // Format: one line "NAME = host:port;host:port" per context. '#' starts a comment. The line "current = NAME"

@@ -146,6 +146,12 @@ Status RunUpdateBrokerConfig(Session& session) {
   const ConfigSetting setting{session.args().Text("key"), session.args().Text("value")};
   const auto targets = BrokersToConfigure(session);
   if (!targets.ok()) return targets.status();
+  // The user may have forgotten -b.
+  if (session.args().omits_cluster() && targets->brokers.size() > 1) {
+    const Status confirmed =
+        session.Confirm(StrCat("change ", setting.key, " on all ", targets->brokers.size(), " brokers"));
+    if (!confirmed.ok()) return confirmed;
+  }
   if (const std::string expiry = DescribeExpiry(session.cluster(), targets->brokers, setting);
       !expiry.empty()) {
     session.Warn(StrCat("this change will ", expiry));
@@ -214,7 +220,7 @@ constexpr CliOption kUpdateBrokerConfig[] = {
     {"v", "value", ValueKind::kText, Need::kRequired, "new value"}};
 constexpr CliOption kBrokerConsumeStats[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired, "broker address"},
-    {"t", "timeoutMillis", ValueKind::kLong, Need::kOptional,
+    {"t", "timeoutMillis", ValueKind::kMillis, Need::kOptional,
      "request timeout in milliseconds (default: 50000)"},
     {"l", "level", ValueKind::kLong, Need::kOptional,
      "show only queues with a lag of at least this many messages (default: 0)"},

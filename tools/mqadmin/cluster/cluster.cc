@@ -16,7 +16,9 @@ constexpr TableFormat kLoad = {
     "#Timer(Progress)|#PCWait(ms)|#Hour|#SPACE|#ACTIVATED"};
 constexpr TableFormat kTotals = {
     "brokers", "%-16s  %-32s %14s %14s %14s %14s%n", "%-16s  %-32s %14s %14s %14s %14s%n",
-    "#Cluster Name=cluster|#Broker Name|#InTotalYest|#OutTotalYest|#InTotalToday|#OutTotalToday"};
+    "#Cluster Name=cluster|#Broker Name|#InTotalYest|#OutTotalYest|#InTotalToday|#OutTotalToday",
+    "CLUSTER|BROKER|IN YESTERDAY|OUT YESTERDAY|IN TODAY|OUT TODAY"};
+constexpr TableFormat kSummary = TerminalTable("CLUSTER|BROKER|ROLE|ADDRESS|IN/S|OUT/S|DISK %");
 
 std::string TimerText(const BrokerRuntime& broker) {
   return StrCat(broker.Number("timerReadBehind"), "-", broker.Number("timerOffsetBehind"), "(",
@@ -52,6 +54,16 @@ void PrintLoad(Session& session, const BrokerRuntime& broker) {
       ToJson(broker));
 }
 
+void PrintSummary(Session& session, const BrokerRuntime& broker) {
+  const auto figure = [&broker](double value, int digits) {
+    return broker.stats ? Cell::Fixed(value, digits) : Cell::Null();
+  };
+  session.out().Row(kSummary,
+                    {broker.cluster, broker.broker, broker.id == 0 ? "master" : "slave", broker.address,
+                     figure(broker.FirstTps("putTps"), 2), figure(broker.FirstTps("getTransferredTps"), 2),
+                     figure(broker.Real("commitLogDiskRatio") * 100, 0)});
+}
+
 void PrintTotals(Session& session, const BrokerRuntime& broker) {
   const auto between = [&broker](std::string_view what, std::string_view from, std::string_view to) {
     return broker.Number(StrCat(what, to)) - broker.Number(StrCat(what, from));
@@ -75,10 +87,12 @@ Status ListOnce(Session& session) {
     }
   }
   const bool totals = session.args().Has("moreStats");
-  session.out().TableHeader(totals ? kTotals : kLoad);
+  session.out().TableHeader(totals ? kTotals : session.out().for_people() ? kSummary : kLoad);
   for (const BrokerRuntime& broker : *replicas) {
     if (totals) {
       PrintTotals(session, broker);
+    } else if (session.out().for_people()) {
+      PrintSummary(session, broker);
     } else {
       PrintLoad(session, broker);
     }
@@ -119,7 +133,7 @@ constexpr CliOption kQueryServer[] = {
 constexpr CliOption kClusterList[] = {
     {"m", "moreStats", ValueKind::kFlag, Need::kOptional,
      "show the incoming and outgoing message totals for yesterday and today"},
-    {"i", "interval", ValueKind::kInt, Need::kOptional, "repeat at this interval, in seconds"},
+    {"i", "interval", ValueKind::kSeconds, Need::kOptional, "repeat at this interval, in seconds"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "show only this cluster"}};
 
 constexpr CommandSpec kClusterCommands[] = {

@@ -117,7 +117,7 @@ constexpr CliOption kDoctor[] = {
      "OrbitMQ, and name the migration route"}};
 constexpr CliOption kCanStop[] = {
     {"b", "server", ValueKind::kAddress, Need::kRequired, "address of a broker, NameServer or controller"},
-    {"", "wait", ValueKind::kInt, Need::kOptional,
+    {"", "wait", ValueKind::kSeconds, Need::kOptional,
      "keep checking for up to this many seconds until it can stop"}};
 
 constexpr CommandSpec kDoctorCommands[] = {

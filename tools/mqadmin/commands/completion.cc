@@ -133,6 +133,7 @@ std::optional<std::string> Completions(std::span<const std::string> words, const
   if (wanted->kind == ValueKind::kPath) return std::nullopt;
   if (wanted->kind == ValueKind::kCommand) {
     offer("help", "List the commands, or show the help for one command");
+    if (line.words.size() > 1 && line.words[0] == "help") offer("all", "List all commands");
     for (const CommandSpec* command : AllCommands()) offer(command->name, command->description);
   }
   const std::string_view choices = wanted->kind == ValueKind::kBool   ? "true|false"

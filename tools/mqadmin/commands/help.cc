@@ -12,6 +12,31 @@ namespace {
 
 constexpr size_t kColumnsMax = 100;
 
+struct EverydayCommand {
+  std::string_view heading;  // Empty after the first of a section.
+  std::string_view example;
+  std::string_view purpose;
+};
+constexpr EverydayCommand kEverydayCommands[] = {
+    {"Topics", "topicList", "List the topics"},
+    {"", "updateTopic -t orders", "Create or change a topic"},
+    {"", "updateTopic -t orders -a +reserve.time=7d", "Keep its messages for a week"},
+    {"", "topicStatus -t orders", "Show its queues"},
+    {"", "deleteTopic -t orders", "Delete it"},
+    {"Messages", "produce -t orders", "Send each line of input"},
+    {"", "consume -t orders -s -10m", "Print recent and new messages"},
+    {"", "queryMsgByKey -t orders -k order-42", "Find messages by key"},
+    {"Consumer groups", "consumerProgress", "List groups and their lag"},
+    {"", "consumerConnection -g billing", "Show a group's members"},
+    {"", "why billing", "Explain why it lags"},
+    {"", "resetOffsetByTime -g billing -t orders -s -1h", "Replay messages"},
+    {"", "deadLetters -g billing", "List its failed messages"},
+    {"Cluster", "clusterList", "List the brokers"},
+    {"", "top", "Watch traffic and lag"},
+    {"", "doctor", "Check for problems"},
+    {"", "context set prod 'mq1;mq2;mq3'", "Save a cluster's address"},
+};
+
 // Returns "-t,--topic <topic>", like commons-cli.
 std::string OptionHead(const CliOption& option) {
   const std::string_view value = ValueName(option.kind);
@@ -19,21 +44,40 @@ std::string OptionHead(const CliOption& option) {
                 option.name, value.empty() ? "" : " ", value);
 }
 
-std::string OptionNote(const CliOption& option) {
-  std::string note(option.text);
+bool IsRequired(const CliOption& option) {
+  return option.need == Need::kRequired && !DefaultsToOnlyCluster(option);
+}
+
+std::string ShortName(const CliOption& option) {
+  return option.letters.empty() ? StrCat("--", option.name) : StrCat("-", option.letters);
+}
+
+std::string DescriptionOf(const CliOption& option) {
+  return StrCat(option.text, DefaultsToOnlyCluster(option) ? " (default: the only cluster)" : "");
+}
+
+// `all` are the options of the same command.
+std::string OptionNote(const CliOption& option, std::span<const CliOption> all) {
+  std::string note = DescriptionOf(option);
   if (!option.choices.empty()) StrAppend(note, "; values: ", option.choices);
-  if (option.need == Need::kRequired) note += "; required";
-  if (option.need == Need::kOneOf) note += "; exactly one of -b and -c is required";
-  if (option.need == Need::kAnyOf) note += "; -b or -c is required, and -b takes precedence";
+  if (DefaultsToOnlyCluster(option)) return note;
+  if (IsRequired(option)) return note + "; required";
+  for (const CliOption& other : all) {
+    if (option.need == Need::kOptional || other.need != option.need || &other == &option) continue;
+    const std::string_view rule = !DefaultsToOnlyCluster(other) ? "; required unless you give "
+                                  : option.need == Need::kOneOf ? "; replaces "
+                                                                : "; takes precedence over ";
+    StrAppend(note, rule, ShortName(other));
+  }
   return note;
 }
 
 // Returns one word of the usage line: "-t <topic>", in brackets if it is optional.
 std::string UsageWord(const CliOption& option) {
   const std::string_view value = ValueName(option.kind);
-  std::string word = option.letters.empty() ? StrCat("--", option.name) : StrCat("-", option.letters);
+  std::string word = ShortName(option);
   if (!value.empty()) StrAppend(word, " ", value);
-  return option.need == Need::kRequired ? word : "[" + word + "]";
+  return IsRequired(option) ? word : "[" + word + "]";
 }
 
 std::string Wrapped(std::string_view words, size_t indent) {
@@ -53,7 +97,7 @@ std::string Wrapped(std::string_view words, size_t indent) {
 std::string OptionTable(std::span<const CliOption> options) {
   std::string out;
   for (const CliOption& option : options) {
-    const std::string arguments[] = {OptionHead(option), OptionNote(option)};
+    const std::string arguments[] = {OptionHead(option), OptionNote(option, options)};
     out += JavaFormat("  %-36s  %s%n", arguments);
   }
   return out;
@@ -87,7 +131,8 @@ std::string Roff(std::string_view text) {
 std::string RoffOptions(std::span<const CliOption> options) {
   std::string out;
   for (const CliOption& option : options) {
-    StrAppend(out, ".TP\n.B ", Roff(Trim(OptionHead(option))), "\n", Roff(OptionNote(option)), ".\n");
+    StrAppend(out, ".TP\n.B ", Roff(Trim(OptionHead(option))), "\n", Roff(OptionNote(option, options)),
+              ".\n");
   }
   return out;
 }
@@ -115,12 +160,13 @@ std::string_view NeedName(Need need) {
 }
 
 Json OptionJson(const CliOption& option) {
+  const bool defaulted = option.need == Need::kRequired && DefaultsToOnlyCluster(option);
   return Json::Object({{"name", option.name},
                        {"shortName", option.letters},
                        {"value", ValueName(option.kind)},
-                       {"requirement", NeedName(option.need)},
+                       {"requirement", NeedName(defaulted ? Need::kOptional : option.need)},
                        {"choices", option.choices},
-                       {"description", option.text}});
+                       {"description", DescriptionOf(option)}});
 }
 
 Json::Members CommandMembers(const CommandSpec& command) {
@@ -143,6 +189,26 @@ Json HelpPageJson(const CommandSpec& command) {
   return Json::Object(members);
 }
 
+std::string EverydayHelp() {
+  std::string out = "usage: mqadmin COMMAND [OPTIONS]\n";
+  for (const EverydayCommand& entry : kEverydayCommands) {
+    if (!entry.heading.empty()) StrAppend(out, "\n", entry.heading, ":\n");
+    const std::string arguments[] = {std::string(entry.example), std::string(entry.purpose)};
+    out += JavaFormat("  %-46s  %s%n", arguments);
+  }
+  return StrCat(out, "\nWithout -n, $NAMESRV_ADDR or a context, the NameServer is 127.0.0.1:9876.\n",
+                "'mqadmin help COMMAND' describes a command; 'mqadmin help all' lists all ",
+                AllCommands().size(), ".\n");
+}
+
+std::string SimplestExample(const CommandSpec& command) {
+  for (const EverydayCommand& entry : kEverydayCommands) {
+    if (entry.example.substr(0, entry.example.find(' ')) == command.name)
+      return StrCat("mqadmin ", entry.example);
+  }
+  return std::string(command.example);
+}
+
 std::string HelpList() {
   std::string out = "The most commonly used mqadmin commands are:\n";
   std::string_view category;
@@ -161,8 +227,8 @@ std::string HelpList() {
 std::string HelpPage(const CommandSpec& command) {
   std::string out = StrCat("usage: ", Synopsis(command, 7), "\n\n", command.description, "\n");
   if (!command.options.empty()) StrAppend(out, "\noptions:\n", OptionTable(command.options));
-  StrAppend(out, "\nglobal options:\n", OptionTable(GlobalOptions()));
-  return StrCat(out, "\nexample:\n  ", command.example, "\n\n", kExitCodes);
+  StrAppend(out, "\nexample:\n  ", command.example, "\n");
+  return StrCat(out, "\nglobal options:\n", OptionTable(GlobalOptions()), "\n", kExitCodes);
 }
 
 std::string ManPage(const CommandSpec& command, std::string_view version) {
@@ -180,12 +246,12 @@ std::string ManPage(std::string_view version) {
   std::string out = StrCat(".TH MQADMIN 1 \"\" \"OrbitMQ ", version, "\"\n", kNoAdjusting);
   out += ".SH NAME\nmqadmin \\- administer NameServers, brokers, topics, groups and messages\n";
   out +=
-      ".SH SYNOPSIS\n.B mqadmin\n.I command\n[options]\n.br\n.B mqadmin help\n[command]\n.br\n"
+      ".SH SYNOPSIS\n.B mqadmin\n.I command\n[options]\n.br\n.B mqadmin help\n[command | all]\n.br\n"
       ".B mqadmin \\-\\-version\n.SH DESCRIPTION\n";
   out +=
       "Command names, options and output columns match those of mqadmin in Apache RocketMQ 5.5.0.\n"
       "NameServer addresses are taken from the first of these that is set: \\-n, \\-\\-context, "
-      "$NAMESRV_ADDR, the current context (see the context command).\n";
+      "$NAMESRV_ADDR, the current context (see the context command). The default is 127.0.0.1:9876.\n";
   StrAppend(out, ".SH GLOBAL OPTIONS\n", RoffOptions(GlobalOptions()));
   std::string_view category;
   for (const CommandSpec* command : AllCommands()) {

@@ -14,6 +14,10 @@ namespace orbitmq::tools {
 
 // Help texts and man pages, generated from the command table.
 
+// Lists the everyday commands, each as an example.
+std::string EverydayHelp();
+// Returns a complete command line: that of the everyday list if the command is in it.
+std::string SimplestExample(const CommandSpec& command);
 // Lists all commands by category, one per line as in Apache's mqadmin.
 std::string HelpList();
 // The help page of one command: usage, options and an example.

@@ -12,7 +12,8 @@ namespace {
 
 constexpr char kContextFormat[] = "%-9s %-24s %-40s %-32s %s%n";
 constexpr TableFormat kContexts = {"contexts", kContextFormat, kContextFormat,
-                                   "#Current|#Name|#NameServers=nameServers|#Credentials|#TLS"};
+                                   "#Current|#Name|#NameServers=nameServers|#Credentials|#TLS",
+                                   "CURRENT|NAME|NAMESERVERS|CREDENTIALS|TLS"};
 
 Status ListContexts(Session& session, const Contexts& contexts) {
   session.out().TableHeader(kContexts);
@@ -47,7 +48,7 @@ Result<std::string> ContextPath(Session& session, std::string_view option) {
 // Replaces the whole context, so that old credentials are never sent to a new address by accident.
 Result<std::string> SetContext(Session& session, Contexts& contexts) {
   const std::string& name = session.args().words()[1];
-  const std::string& addresses = session.args().words()[2];
+  const std::string addresses = WithNameServerPorts(session.args().words()[2]);
   if (Status valid = CheckContextName(name); !valid.ok()) return valid;
   if (const auto servers = ParseEndpoints(addresses); !servers.ok()) return servers.status();
   TlsSettings tls = TlsSettingsOf(session.args());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -13,7 +15,8 @@ const std::vector<const CommandSpec*>& AllCommands();
 
 // Case-insensitive. Returns null if there is no such command.
 const CommandSpec* FindCommand(std::string_view name);
-// The command that the user probably meant, or null.
-const CommandSpec* NearestCommand(std::string_view name);
+// The command that the user probably meant by a misspelled name, or by a phrase such as "topic create"; null
+// if there is none. `words` is the command line, and must not be empty.
+const CommandSpec* IntendedCommand(std::span<const std::string> words);
 
 }  // namespace orbitmq::tools

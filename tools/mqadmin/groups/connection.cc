@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Commands that list connected clients.
 #include "common/base/strings.h"
+#include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/query/cluster/broker_details.h"
@@ -13,8 +14,10 @@ namespace {
 
 constexpr char kClientFormat[] = "%-36s %-22s %-10s %s%n";
 constexpr TableFormat kClients = {"connections", kClientFormat, kClientFormat,
-                                  "#ClientId|#ClientAddr|#Language|#Version"};
-constexpr TableFormat kSubscriptions = {"subscriptions", "%-20s %s%n", "%-20s %s%n", "#Topic|#SubExpression"};
+                                  "#ClientId|#ClientAddr|#Language|#Version",
+                                  "CLIENT|ADDRESS|LANGUAGE|VERSION"};
+constexpr TableFormat kSubscriptions = {"subscriptions", "%-20s %s%n", "%-20s %s%n", "#Topic|#SubExpression",
+                                        "TOPIC|FILTER"};
 constexpr TableFormat kProducers = {"connections", "", "%04d  %-32s %-22s %-8s %s%n",
                                     "#Index|#ClientId|#ClientAddr|#Language|#Version"};
 
@@ -35,9 +38,10 @@ Status RunConsumerConnection(Session& session) {
              proto::VersionName(client.version)},
             ToJson(client));
   }
-  out.Text("\nBelow is subscription:\n");
+  out.Text(out.for_people() ? "\n" : "\nBelow is subscription:\n");
   out.TableHeader(kSubscriptions);
   for (const auto& [topic, subscription] : group->subscription_table) {
+    if (IsRetryTopic(topic) && out.for_people()) continue;
     out.Row(kSubscriptions, {subscription.topic, subscription.sub_string});
   }
   const std::string type = NameOr(group->consume_type, "null");

@@ -22,15 +22,18 @@ constexpr TableFormat kQueues = {
     "queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s%s%n",
     "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %s%n",
     "#Topic|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer Offset|#Diff=lag|#Inflight=inFlight|"
-    "#LastTime=lastTimeMs"};
+    "#LastTime=lastTimeMs",
+    "TOPIC|BROKER|QUEUE|END|COMMITTED|LAG|IN FLIGHT|LAST CONSUMED"};
 constexpr TableFormat kOwnedQueues = {
     "queues", "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s%s%n",
     "%-64s  %-32s  %-4s  %-20s  %-20s  %-20s %-20s %-20s %s%n",
     "#Topic|#Broker Name|#QID=queueId|#Broker Offset=maxOffset|#Consumer "
-    "Offset|#Client IP=clientIp|#Diff=lag|#Inflight=inFlight|#LastTime=lastTimeMs"};
+    "Offset|#Client IP=clientIp|#Diff=lag|#Inflight=inFlight|#LastTime=lastTimeMs",
+    "TOPIC|BROKER|QUEUE|END|COMMITTED|CLIENT|LAG|IN FLIGHT|LAST CONSUMED"};
 constexpr TableFormat kGroups = {
     "groups", "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n", "%-64s  %-6s  %-24s %-5s  %-14s  %-7s  %s%n",
-    "#Group=name|#Count=members|#Version|#Type|#Model|#TPS=outPerSecond|#Diff Total=lag"};
+    "#Group=name|#Count=members|#Version|#Type|#Model|#TPS=outPerSecond|#Diff Total=lag",
+    "GROUP|MEMBERS||TYPE|MODEL|OUT/S|LAG"};
 constexpr TableFormat kClients = {"clients", "%-10s %-40s %-20s %s%n", "%-10s %-40s %-20s %s%n",
                                   "#Index|#ClientId|#Version|#ConsumerRunningInfoFile"};
 
@@ -61,6 +64,7 @@ Status ShowProgress(Session& session, const std::string& group) {
     const int64_t in_flight = std::max<int64_t>(offset.pull_offset - offset.consumer_offset, 0);
     diff_total += diff;
     in_flight_total += in_flight;
+    if (IsRetryTopic(queue.topic) && diff == 0 && session.out().for_people()) continue;
     std::vector<Cell> row = {Cell::Truncated(queue.topic, 64), Cell::Truncated(queue.broker_name, 32),
                              queue.queue_id, offset.broker_offset, offset.consumer_offset};
     if (owned) {
@@ -73,9 +77,14 @@ Status ShowProgress(Session& session, const std::string& group) {
   Output& out = session.out();
   out.Line("");
   const Cell tps = Cell::Fixed(stats.consume_tps, 2);
-  out.Field("outPerSecond", tps, StrCat("Consume TPS: ", tps.text));
-  out.Field("lag", diff_total, StrCat("Consume Diff Total: ", diff_total));
-  out.Field("inFlight", in_flight_total, StrCat("Consume Inflight Total: ", in_flight_total));
+  if (out.for_people()) {
+    out.Line(
+        StrCat("lag ", diff_total, ", ", in_flight_total, " in flight, ", tps.text, " messages per second"));
+  } else {
+    out.Field("outPerSecond", tps, StrCat("Consume TPS: ", tps.text));
+    out.Field("lag", diff_total, StrCat("Consume Diff Total: ", diff_total));
+    out.Field("inFlight", in_flight_total, StrCat("Consume Inflight Total: ", in_flight_total));
+  }
   if (const std::string parent = LiteParentIn(stats); !parent.empty() && !out.for_scripts())
     out.Line(StrCat("Queue -1 sums up all lite topics; see mqadmin getLiteGroupInfo -p ", ShellWord(parent),
                     " -g ", ShellWord(group)));

@@ -91,10 +91,10 @@ Status RunStartMonitoring(Session& session) {
   return checked;
 }
 
-constexpr CliOption kMonitoring[] = {
-    {"i", "interval", ValueKind::kLong, Need::kOptional, "interval between checks in seconds (default: 60)"},
-    {"", "count", ValueKind::kLong, Need::kOptional,
-     "exit after this many checks (default: run until interrupted)"}};
+constexpr CliOption kMonitoring[] = {{"i", "interval", ValueKind::kSeconds, Need::kOptional,
+                                      "interval between checks in seconds (default: 60)"},
+                                     {"", "count", ValueKind::kLong, Need::kOptional,
+                                      "exit after this many checks (default: run until interrupted)"}};
 
 constexpr CommandSpec kMonitorCommands[] = {
     {"startMonitoring", "Consumer groups", "Monitor all consumer groups for lag and stuck clients",

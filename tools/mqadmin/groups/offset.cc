@@ -6,7 +6,6 @@
 #include "tools/admin/query/groups/lite_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -14,14 +13,15 @@ namespace {
 constexpr int64_t kByTime = -1;  // Offset value that selects a reset by timestamp.
 
 constexpr TableFormat kOffsets = {"offsets", "%-40s  %-40s  %-40s%n", "%-40s  %-40s  %-40s%n",
-                                  "#brokerName|#queueId|#offset=after"};
+                                  "#brokerName|#queueId|#offset=after", "BROKER|QUEUE|NEW OFFSET"};
+constexpr char kOldHeadings[] = "BROKER|QUEUE|END|OLD OFFSET||NEW OFFSET";
 constexpr char kOldFormat[] = "%-20s  %-20s  %-20s  %-20s  %-20s  %-20s%n";
 constexpr TableFormat kOldReset = {
     "offsets", kOldFormat, kOldFormat,
-    "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#resetOffset"};
+    "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#resetOffset", kOldHeadings};
 constexpr TableFormat kOldSkip = {
     "offsets", kOldFormat, kOldFormat,
-    "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#rollbackOffset"};
+    "#brokerName|#queueId|#brokerOffset|#consumerOffset|#timestampOffset|#rollbackOffset", kOldHeadings};
 
 OffsetReset ResetFromOptions(const Arguments& args) {
   return {.group = args.Text("group"), .topic = args.Text("topic"), .force = args.Bool("force", true)};
@@ -73,13 +73,7 @@ Status RunResetOffsetByTime(Session& session) {
   const Arguments& args = session.args();
   OffsetReset reset = ResetFromOptions(args);
   const std::string given = args.Text("timestamp");
-  if (given == "now") {
-    reset.timestamp = session.env().clock().WallMillis();
-  } else {
-    const auto time = ParseToolTime(given);
-    if (!time.ok()) return UsageError(StrCat("option -s/--timestamp: ", time.status().text(), ", or now"));
-    reset.timestamp = *time;
-  }
+  reset.timestamp = args.Time("timestamp", 0);
   const auto queue_id = static_cast<int32_t>(args.Number("queue", 0));
   if (queue_id < 0) return UsageError(StrCat("option -q/--queue: ", queue_id, " is not a valid queue id"));
   // Apache's mqadmin ignores an incomplete selection and resets every queue, which can skip the backlog.
@@ -146,8 +140,8 @@ constexpr CliOption kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOpti
 constexpr CliOption kResetOffsetByTime[] = {
     kGroup,
     kOffsetTopic,
-    {"s", "timestamp", ValueKind::kText, Need::kRequired,
-     "target time: 'now', epoch milliseconds, or a local time such as 2026-01-31#13:45:10:000"},
+    {"s", "timestamp", ValueKind::kTime, Need::kRequired,
+     "target time, such as now, -10m or 2026-01-31T13:45"},
     kForce,
     {"", "cplus", ValueKind::kFlag, Need::kOptional, "ignored; brokers detect C++ clients automatically"},
     {"b", "broker", ValueKind::kAddress, Need::kOptional, "with -q, the address of the queue's broker"},

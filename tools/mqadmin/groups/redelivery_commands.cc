@@ -10,6 +10,7 @@
 #include "common/message/message_properties.h"
 #include "tools/admin/actions/redelivery.h"
 #include "tools/admin/client/extension_call.h"
+#include "tools/admin/text/durations.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
 #include "tools/mqadmin/text/tool_time.h"
@@ -19,7 +20,8 @@ namespace {
 
 constexpr char kDeadLetterFormat[] = "%-32s %-23s %-23s %-16s %-20s %-12s %s%n";
 constexpr TableFormat kDeadLetterTable = {"deadLetters", kDeadLetterFormat, kDeadLetterFormat,
-                                          "#Message Id|#Dead Since|#Resent|#Broker|#Topic|#Tag|#Keys"};
+                                          "#Message Id|#Dead Since|#Resent|#Broker|#Topic|#Tag|#Keys",
+                                          "MESSAGE ID|DEAD SINCE|RESENT|BROKER|TOPIC|TAG|KEYS"};
 constexpr char kResendFormat[] = "%-32s %-16s %-8s %-14s %s%n";
 constexpr TableFormat kResendTable = {"results", kResendFormat, kResendFormat,
                                       "#Message Id|#Broker|#Offset|#Outcome|#Detail"};
@@ -166,7 +168,8 @@ Status RunResendDeadLetters(Session& session) {
   if (!selection.ok()) return selection.status();
   const std::string again = session.args().Text("again", "0");
   // Not this host's time, because the brokers' clocks may be ahead of it.
-  const Result<int64_t> again_before_ms = again == "now" ? Result<int64_t>(INT64_MAX) : ParseToolTime(again);
+  const Result<int64_t> again_before_ms =
+      again == "now" ? Result<int64_t>(INT64_MAX) : ParseToolTime(again, session.env().clock().WallMillis());
   if (!again_before_ms.ok()) return UsageError(StrCat("--again: ", again_before_ms.status().text()));
   const ResendOptions options{.selection = *std::move(selection),
                               .again_before_ms = *again_before_ms,

@@ -22,7 +22,8 @@ constexpr size_t kRowsMax = 12;  // Keeps the entire output on one screen.
 constexpr char kLagFormat[] = "%-32s %-20s %-4s %-10s %-10s %-20s %-20s %s%n";
 constexpr TableFormat kLaggingQueues = {
     "queues", kLagFormat, kLagFormat,
-    "#Topic|#Broker Name|#QID|#Lag|#In Flight|#Last Commit|#Last Pull|#Owner"};
+    "#Topic|#Broker Name|#QID|#Lag|#In Flight|#Last Commit|#Last Pull|#Owner",
+    "TOPIC|BROKER|QUEUE|LAG|IN FLIGHT|LAST COMMIT|LAST PULL|OWNER"};
 
 std::string Moment(int64_t epoch_ms) { return epoch_ms > 0 ? HumanSeconds(epoch_ms) : "-"; }
 

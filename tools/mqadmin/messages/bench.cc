@@ -319,7 +319,7 @@ constexpr CliOption kBench[] = {
      "maximum number of in-flight sends per connection (default: 64)"},
     {"r", "rate", ValueKind::kLong, Need::kOptional,
      "total send rate in messages per second (default: unlimited)"},
-    {"d", "duration", ValueKind::kLong, Need::kOptional, "duration in seconds (default: 10)"},
+    {"d", "duration", ValueKind::kSeconds, Need::kOptional, "duration in seconds (default: 10)"},
     {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
      "consumer group, which remains on the brokers afterwards (default: CLI_BENCH)"}};
 

@@ -18,6 +18,7 @@
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/print/line_format.h"
 #include "tools/mqadmin/print/message_printer.h"
+#include "tools/mqadmin/session/election_wait.h"
 #include "tools/mqadmin/session/session.h"
 #include "tools/mqadmin/text/tool_time.h"
 
@@ -26,6 +27,7 @@ namespace {
 
 constexpr int64_t kPullCount = 32;
 constexpr Millis kIdlePause{200};
+constexpr Millis kRouteInterval{5000};
 
 // The read position in one queue.
 struct OpenQueue {
@@ -33,6 +35,7 @@ struct OpenQueue {
   int64_t committed = -1;  // The group's committed offset; -1 if there is none yet.
   bool exhausted = false;  // With --until-end: the end has been reached.
   bool pull_failed = false;
+  bool lost_master = false;  // The reader has moved to a slave.
 };
 
 struct ConsumeOptions {
@@ -53,7 +56,7 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
   if (from == "last") {
     options.from = QueueEdge::kEnd;
   } else if (from != "first") {
-    const auto time = ParseToolTime(from);
+    const auto time = ParseToolTime(from, session.env().clock().WallMillis());
     if (!time.ok()) return UsageError(StrCat("--from must be first, last or a time: ", time.status().text()));
     options.from = *time;
   }
@@ -122,47 +125,89 @@ Result<std::vector<QueueSpan>> QueuesToRead(Cluster& cluster, const std::string&
 
 class TopicReader final {
  public:
-  TopicReader(Session& session, ConsumeOptions options) : session_(session), options_(std::move(options)) {}
+  TopicReader(Session& session, ConsumeOptions options, const proto::TopicRouteData& route)
+      : session_(session), options_(std::move(options)), election_(session, route) {}
 
-  Status Run(const std::string& topic) {
-    auto spans = QueuesToRead(session_.cluster(), topic, options_);
-    if (!spans.ok()) return spans.status();
-    if (spans->empty()) {
-      return {
-          StatusCode::kNotFound,
-          StrCat("topic ", topic, " has no readable queues; see mqadmin topicRoute -t ", ShellWord(topic))};
+  Status Run() {
+    if (!options_.group.empty()) {
+      Status offline = CheckGroupOffline(session_, options_.group);
+      while (!offline.ok() && election_.ShouldRetry(offline))
+        offline = CheckGroupOffline(session_, options_.group);
+      if (!offline.ok()) return offline;
     }
-    for (QueueSpan& span : *spans) {
-      if (unreachable_.contains(span.broker)) continue;
-      OpenQueue queue{.span = std::move(span)};
-      if (Status opened = Open(session_, options_, queue); !opened.ok()) {
-        // With --until-end, still print the messages from the other brokers. Without it, fail: the command
-        // would otherwise miss new messages on this broker.
-        if (!options_.until_end || !AdminConnection::Unreachable(opened)) return opened;
-        session_.ReportServerFailure(opened);
-        unreachable_.insert(queue.span.broker);
+    if (Status opened = OpenQueues(); !opened.ok()) return opened;
+    while (options_.left > 0 && !session_.Interrupted()) {
+      if (election_.possible() && session_.env().clock().Monotonic() >= next_route_) FollowMasters();
+      const auto moved = Round();
+      if (!moved.ok()) {
+        if (!Retry(moved.status())) return moved.status();
         continue;
       }
-      queues_.push_back(std::move(queue));
-    }
-    std::erase_if(queues_,
-                  [this](const OpenQueue& queue) { return unreachable_.contains(queue.span.broker); });
-    if (queues_.empty()) return session_.server_failure();
-    while (options_.left > 0 && !session_.Interrupted()) {
-      const auto moved = Round();
-      if (!moved.ok()) return moved.status();
+      election_.Succeeded();
       if (options_.until_end && std::all_of(queues_.begin(), queues_.end(),
                                             [](const OpenQueue& queue) { return queue.exhausted; })) {
         break;
       }
       if (!*moved) Idle();
     }
-    return {};
+    // The last round may have printed its messages and then failed to commit them.
+    Status committed = Commit();
+    while (!committed.ok() && Retry(committed)) committed = Commit();
+    return committed;
   }
 
  private:
+  Status OpenQueues() {
+    auto spans = QueuesToRead(session_.cluster(), topic_, options_);
+    if (!spans.ok()) return spans.status();
+    if (spans->empty()) {
+      return {
+          StatusCode::kNotFound,
+          StrCat("topic ", topic_, " has no readable queues; see mqadmin topicRoute -t ", ShellWord(topic_))};
+    }
+    for (QueueSpan& span : *spans) queues_.push_back({.span = std::move(span)});
+    std::set<std::string> unreachable;  // Replica groups.
+    for (OpenQueue& queue : queues_) {
+      if (unreachable.contains(queue.span.queue.broker_name)) continue;
+      Status opened = Open(session_, options_, queue);
+      while (!opened.ok() && Retry(opened)) opened = Open(session_, options_, queue);
+      if (opened.ok()) continue;
+      // With --until-end, still print the messages from the other brokers. Without it, fail: the command
+      // would otherwise miss new messages on this broker.
+      if (!options_.until_end || !AdminConnection::Unreachable(opened)) return opened;
+      session_.ReportServerFailure(opened);
+      unreachable.insert(queue.span.queue.broker_name);
+    }
+    election_.Succeeded();
+    std::erase_if(queues_,
+                  [&](const OpenQueue& queue) { return unreachable.contains(queue.span.queue.broker_name); });
+    return queues_.empty() ? session_.server_failure() : Status();
+  }
+
+  bool Retry(const Status& failure) {
+    if (!election_.ShouldRetry(failure)) return false;
+    FollowMasters();
+    return true;
+  }
+  // Reads each queue from its current master, or from a slave while there is none. A former master can keep
+  // serving pulls, so this is also called periodically. Without a route, the known addresses are still the
+  // best.
+  void FollowMasters() {
+    next_route_ = session_.env().clock().Monotonic() + kRouteInterval;
+    const auto route = session_.cluster().Route(topic_);
+    if (!route.ok()) return;
+    for (const proto::BrokerData& group : route->broker_datas) {
+      const auto address = SelectAddress(group);
+      for (OpenQueue& queue : queues_) {
+        if (!address || queue.span.queue.broker_name != group.broker_name) continue;
+        queue.lost_master = !MasterAddress(group) && (queue.lost_master || queue.span.broker != *address);
+        queue.span.broker = *address;
+      }
+    }
+  }
+
   void Idle() {
-    if (session_.process().errors_are_terminal && !std::exchange(notified_, true)) {
+    if (session_.process().errors_are_terminal && !options_.until_end && !std::exchange(notified_, true)) {
       session_.Warn(
           "waiting for more messages; press Ctrl-C to exit, or use -e to stop at the end of the topic");
     }
@@ -206,9 +251,17 @@ class TopicReader final {
 
   Status HandleReply(OpenQueue& queue, const net::PullReply& reply) {
     const int64_t next = reply.header.next_begin_offset;
+    const bool advances = reply.status != net::PullStatus::kNoNewMessage && next > queue.span.begin;
+    if (queue.lost_master && !advances) {
+      // The slave may lack messages that the next master has, so its end and its corrections mean nothing.
+      if (!options_.until_end || queue.exhausted) return {};
+      return {StatusCode::kUnavailable,
+              StrCat(queue.span.queue.broker_name, " has no master, and its slave lacks the rest of queue ",
+                     queue.span.queue.queue_id)};
+    }
     if (reply.status == net::PullStatus::kNoNewMessage) {
       // The messages that existed when --until-end recorded the end offset have since been deleted.
-      if (options_.until_end) queue.span.begin = queue.span.end;
+      if (options_.until_end) queue.span.end = std::min(queue.span.end, queue.span.begin);
       return {};
     }
     // After a reset, the offset may be unchanged.
@@ -273,9 +326,11 @@ class TopicReader final {
 
   Session& session_;
   ConsumeOptions options_;
+  const std::string topic_ = session_.args().Text("topic");
+  ElectionWait election_;
+  MonoTime next_route_ = session_.env().clock().Monotonic() + kRouteInterval;
   std::vector<OpenQueue> queues_;
-  std::set<Endpoint> unreachable_;  // Brokers that did not respond.
-  bool notified_ = false;           // The "waiting" notice has been printed.
+  bool notified_ = false;  // The "waiting" notice has been printed.
 };
 
 Status RunConsume(Session& session) {
@@ -283,10 +338,9 @@ Status RunConsume(Session& session) {
   auto options = ParseConsumeOptions(session);
   if (!options.ok()) return options.status();
   (void)session.Interrupted();  // From here on, SIGINT stops reading gracefully.
-  if (!options->group.empty()) {
-    if (Status offline = CheckGroupOffline(session, options->group); !offline.ok()) return offline;
-  }
-  const Status read = TopicReader(session, *std::move(options)).Run(session.args().Text("topic"));
+  const auto route = session.cluster().Route(session.args().Text("topic"));
+  if (!route.ok()) return route.status();
+  const Status read = TopicReader(session, *std::move(options), *route).Run();
   // Only the broker's remark, which has Apache's wording, tells which resource was denied.
   if (session.args().Has("consumerGroup") || read.code() != StatusCode::kPermissionDenied ||
       read.text().find(kToolsGroup) == std::string_view::npos) {
@@ -306,7 +360,7 @@ constexpr CliOption kConsume[] = {
     {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional,
      "resume from this group's offsets and commit progress (default: commit nothing)"},
     {"s", "from", ValueKind::kText, Need::kOptional,
-     "start position if there is no committed offset: first, last or a time (default: first)"},
+     "start position if there is no committed offset: first, last or a time such as -10m (default: first)"},
     {"c", "count", ValueKind::kLong, Need::kOptional, "exit after this many messages (default: unlimited)"},
     {"e", "until-end", ValueKind::kFlag, Need::kOptional, "exit at the current end of the topic"},
     {"x", "subExpression", ValueKind::kText, Need::kOptional,

@@ -7,6 +7,7 @@
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/query/messages/message_lookup.h"
 #include "tools/admin/query/messages/message_search.h"
+#include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/print/message_printer.h"
 #include "tools/mqadmin/print/send_report.h"
 #include "tools/mqadmin/session/session.h"
@@ -17,6 +18,7 @@ namespace {
 constexpr char kFoundFormat[] = "%-50s %4s %40s %-200s%n";
 constexpr TableFormat kFound = {"items", kFoundFormat, kFoundFormat,
                                 "#Message ID=msgId|#QID=queueId|#Offset=queueOffset|#IndexKey"};
+constexpr TableFormat kFoundWithBodies = TerminalTable("MESSAGE ID|STORED|BODY");
 
 // Has the broker deliver the message immediately to one member of the group.
 Status ConsumeDirectly(Session& session, const ShownMessage& message) {
@@ -112,6 +114,15 @@ Status RunQueryMsgByKey(Session& session) {
     }
     return {};
   }
+  if (session.out().for_people()) {
+    constexpr size_t kBodyBytesShown = 60;
+    session.out().TableHeader(kFoundWithBodies);
+    for (const ShownMessage& message : found->partial()) {
+      session.out().Row(kFoundWithBodies, {message.Id(), HumanSeconds(ToEpochMillis(message.view.store_time)),
+                                           Printable(message.body, kBodyBytesShown)});
+    }
+    return {};
+  }
   session.out().TableHeader(kFound);
   for (const ShownMessage& message : found->partial()) {
     session.out().Row(kFound, {message.Id(), message.view.queue_id, message.view.queue_offset.value,
@@ -169,10 +180,8 @@ constexpr CliOption kWithBody = {
     "f", "bodyFormat", ValueKind::kText, Need::kOptional,
     "show each message with its body as text; the character set is always UTF-8"};
 
-constexpr char kStoredFrom[] =
-    "earliest store time, in epoch milliseconds or as 2026-01-31#13:45:10:000 (default: 0)";
-constexpr char kStoredUpTo[] =
-    "latest store time, in epoch milliseconds or as 2026-01-31#13:45:10:000 (default: no limit)";
+constexpr char kStoredFrom[] = "earliest store time, such as -10m or 2026-01-31T13:45 (default: 0)";
+constexpr char kStoredUpTo[] = "latest store time, such as -10m or 2026-01-31T13:45 (default: no limit)";
 
 constexpr CliOption kById[] = {
     kTopic,

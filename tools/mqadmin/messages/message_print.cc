@@ -205,9 +205,9 @@ constexpr CliOption kCharset = {"c",
 constexpr CliOption kExpression = {"s", "subExpression", ValueKind::kText, Need::kOptional,
                                    "tag filter, such as 'TagA || TagB' (default: all tags)"};
 constexpr CliOption kBegin = {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional,
-                              "start time, in epoch milliseconds or as 2026-01-31#13:45:10:000"};
+                              "start time, such as -10m or 2026-01-31T13:45"};
 constexpr CliOption kEnd = {"e", "endTimestamp", ValueKind::kTime, Need::kOptional,
-                            "end time, in epoch milliseconds or as 2026-01-31#13:45:10:000"};
+                            "end time, such as -10m or 2026-01-31T13:45"};
 
 constexpr CliOption kPrintMsg[] = {
     kTopicToPrint,
@@ -237,7 +237,7 @@ constexpr CliOption kConsumeMessage[] = {
     {"o", "offset", ValueKind::kLong, Need::kOptional, "with -i, the offset to start at"},
     {"g", "consumerGroup", ValueKind::kGroup, Need::kOptional, "ignored; no offsets are committed"},
     {"s", "beginTimestamp", ValueKind::kTime, Need::kOptional,
-     "start time, in epoch milliseconds or as 2026-01-31#13:45:10:000"},
+     "start time, such as -10m or 2026-01-31T13:45"},
     kEnd,
     {"c", "MessageNumber", ValueKind::kLong, Need::kOptional, "maximum number of messages (default: 128)"}};
 

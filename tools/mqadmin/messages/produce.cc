@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The produce command (an OrbitMQ extension): sends each line of standard input as a message.
+#include <algorithm>
 #include <functional>
 #include <mutex>
 #include <set>
@@ -14,6 +15,7 @@
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/print/line_format.h"
 #include "tools/mqadmin/print/send_report.h"
+#include "tools/mqadmin/session/election_wait.h"
 #include "tools/mqadmin/session/session.h"
 #include "tools/mqadmin/text/line_source.h"
 
@@ -285,24 +287,62 @@ Status AsLineFailure(const Status& status) {
   return {StatusCode::kFailedPrecondition, status.text()};
 }
 
+// Returns how long a send should wait for a new master.
+Result<Millis> AwaitWritableQueue(Session& session, const std::string& topic) {
+  auto route = RouteForSending(session.cluster(), topic);
+  if (!route.ok()) return route.status();
+  ElectionWait election(session, *route);
+  const auto is_electing = [&topic](const proto::TopicRouteData& current) {
+    return QueuesOfRoute(current, topic, proto::kPermWrite).empty() &&
+           !std::ranges::all_of(current.broker_datas,
+                                [](const auto& group) { return MasterAddress(group).has_value(); });
+  };
+  const Status no_master(StatusCode::kUnavailable, StrCat("topic ", topic, " has no master"));
+  while (route.ok() && is_electing(*route) && election.ShouldRetry(no_master))
+    route = RouteForSending(session.cluster(), topic);
+  if (const auto queues = WritableQueues(session.cluster(), topic); !queues.ok()) return queues.status();
+  return Millis(election.possible() ? ElectionWait::kTimeout : Millis(0));
+}
+
+// Waits until fewer than `count` sends are in flight, which can take as long as an election. After an
+// interrupt, the producer's shutdown ends the remaining ones, and the result is false.
+bool AwaitSends(Session& session, Producer& producer, MessageTally& tally, int64_t count) {
+  while (!tally.AwaitFewerThan(count, kInterruptPollInterval)) {
+    session.ReportProgress(StrCat(tally.count(), " sent; waiting for the broker, or for a new master"));
+    if (!session.Interrupted()) continue;
+    (void)producer.Shutdown(std::chrono::duration_cast<Millis>(session.admin().timeout()));
+    tally.AwaitAll();
+    return false;
+  }
+  return true;
+}
+
+Result<Producer> StartProducer(Session& session, Millis election_timeout) {
+  ProducerOptions options = ToolProducerOptions(session.cluster());
+  options.message_bytes_max = kBodyBytesMax;
+  options.async_timeout = std::max(options.async_timeout, election_timeout);
+  return Producer::Start(std::move(options));
+}
+
 Status RunProduce(Session& session) {
   const auto settings = ParseProduceOptions(session.args());
   if (!settings.ok()) return settings.status();
   // Fail before waiting for input if the topic or the NameServer is unavailable.
-  const auto queues = WritableQueues(session.cluster(), settings->message.topic);
-  if (!queues.ok()) return queues.status();
+  const auto timeout = AwaitWritableQueue(session, settings->message.topic);
+  if (!timeout.ok()) return timeout.status();
   if (session.dry_run()) return PrintDryRun(session, *settings);
-  ProducerOptions options = ToolProducerOptions(session.cluster());
-  options.message_bytes_max = kBodyBytesMax;
-  auto producer = Producer::Start(std::move(options));
+  auto producer = StartProducer(session, *timeout);
   if (!producer.ok()) return producer.status();
   MessageTally tally(settings->in_flight);
   FailedLines failed_lines;
   int64_t last_line = 0;
+  bool interrupted = false;
   RecallHandles handles;
   LineFeed feed(session, *settings, [&] { handles.Print(session); });
   const MonoTime begin = session.env().clock().Monotonic();
   const Status read = feed.Run([&](Message message, int64_t number) {
+    interrupted = !AwaitSends(session, *producer, tally, settings->in_flight);
+    if (interrupted) return false;
     if (!tally.BeginSend()) {
       tally.EndSend();
       return false;
@@ -329,13 +369,14 @@ Status RunProduce(Session& session) {
     }
     return true;
   });
-  tally.AwaitAll();
+  AwaitSends(session, *producer, tally, 1);
   handles.Print(session);
   session.ClearProgress();
   const MessageTally::Metrics totals = tally.Read();
   PrintTotals(session, totals, feed.empty(), SecondsSince(session, begin));
   failed_lines.Report(session, last_line);
-  return totals.failed == 0 ? read : AsLineFailure(totals.first_failure);
+  if (totals.failed > 0) return AsLineFailure(totals.first_failure);
+  return interrupted ? Status(StatusCode::kCancelled, kInterrupted) : read;
 }
 
 constexpr CliOption kProduce[] = {

@@ -248,7 +248,7 @@ constexpr CliOption kClusterRt[] = {
      "print log lines of the form time|site|cluster|broker|ms (default: false)"},
     {"m", "machine", ValueKind::kText, Need::kOptional,
      "with -p, the site (data centre) name to print (default: noname)"},
-    {"i", "interval", ValueKind::kInt, Need::kOptional, "repeat at this interval, in seconds"}};
+    {"i", "interval", ValueKind::kSeconds, Need::kOptional, "repeat at this interval, in seconds"}};
 
 constexpr CommandSpec kSendCommands[] = {
     {"sendMessage", "Messages", "Send one message", kSendMessage,

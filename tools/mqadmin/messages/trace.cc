@@ -69,9 +69,9 @@ constexpr CliOption kTrace[] = {
     {"t", "traceTopic", ValueKind::kTopic, Need::kOptional,
      "topic that clients write traces to (default: RMQ_SYS_TRACE_TOPIC)"},
     {"b", "beginTimestamp", ValueKind::kTime, Need::kOptional,
-     "earliest store time of the traces, in epoch milliseconds or as 2026-01-31#13:45:10:000 (default: 0)"},
+     "earliest store time of the traces, such as -10m or 2026-01-31T13:45 (default: 0)"},
     {"e", "endTimestamp", ValueKind::kTime, Need::kOptional,
-     "latest store time of the traces, in epoch milliseconds or as 2026-01-31#13:45:10:000 (default: no "
+     "latest store time of the traces, such as -10m or 2026-01-31T13:45 (default: no "
      "limit)"},
     {"c", "maxNum", ValueKind::kInt, Need::kOptional,
      "maximum number of trace messages per broker (default: 64)"}};

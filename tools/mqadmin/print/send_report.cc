@@ -2,8 +2,8 @@
 #include "tools/mqadmin/print/send_report.h"
 
 #include "common/base/strings.h"
+#include "tools/admin/text/durations.h"
 #include "tools/admin/text/java_text.h"
-#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 

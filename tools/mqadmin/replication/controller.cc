@@ -262,7 +262,7 @@ Status RunUpdateControllerConfig(Session& session) {
 constexpr CliOption kControllers = {
     "a", "controllerAddress", ValueKind::kServers, Need::kOptional,
     "controller addresses, separated by ';' (default: a broker's controllerAddr setting)"};
-constexpr CliOption kInterval = {"i", "interval", ValueKind::kInt, Need::kOptional,
+constexpr CliOption kInterval = {"i", "interval", ValueKind::kSeconds, Need::kOptional,
                                  "repeat at this interval, in seconds"};
 constexpr CliOption kGroupName = {"bn", "brokerName", ValueKind::kBroker, Need::kRequired,
                                   "replica group name"};
@@ -288,7 +288,7 @@ constexpr CliOption kElectMaster[] = {
      "broker to elect: its host:port, or its id as shown by getSyncStateSet"},
     {"", "from", ValueKind::kAddress, Need::kOneOf,
      "if this broker is the master, elect a healthy in-sync slave; otherwise do nothing"},
-    {"", "linger", ValueKind::kInt, Need::kOptional,
+    {"", "linger", ValueKind::kSeconds, Need::kOptional,
      "with --from, wait this many seconds after an election, while clients refresh their routes"},
     kGroupName,
     kGroupCluster};

@@ -2,9 +2,9 @@
 // The drainBroker command (an OrbitMQ extension): prepares a replica group to be taken out of service.
 #include "common/base/strings.h"
 #include "tools/admin/actions/drain_broker.h"
+#include "tools/admin/text/durations.h"
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/session/session.h"
-#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {

@@ -89,7 +89,7 @@ constexpr CliOption kHaStatus[] = {
     {"c", "clusterName", ValueKind::kCluster, Need::kAnyOf, "target all masters of this cluster"},
     {"b", "brokerAddr", ValueKind::kAddress, Need::kAnyOf,
      "address of the target broker, a master or a slave"},
-    {"i", "interval", ValueKind::kInt, Need::kOptional, "repeat at this interval, in seconds"}};
+    {"i", "interval", ValueKind::kSeconds, Need::kOptional, "repeat at this interval, in seconds"}};
 constexpr CliOption kResetMasterFlushOffset[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kRequired, "slave address"},
     {"o", "offset", ValueKind::kLong, Need::kRequired, "commit log offset in bytes"}};

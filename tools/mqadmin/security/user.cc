@@ -170,7 +170,7 @@ constexpr CliOption kUpdateUser[] = {
     kUsername,
     kPassword,
     kPasswordFile,
-    {"", "keep-previous-seconds", ValueKind::kInt, Need::kOptional,
+    {"", "keep-previous-seconds", ValueKind::kSeconds, Need::kOptional,
      "how long the previous password remains valid, at most 90 days (OrbitMQ's brokers only)"},
     kUserType,
     {"s", "userStatus", ValueKind::kText, Need::kOptional, "enable or disable"}};

@@ -11,6 +11,7 @@
 #include "common/base/terminal_text.h"
 #include "common/config/config.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/query/security/access_queries.h"
 #include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {
@@ -36,6 +37,16 @@ Session::Session(Dependencies deps, AdminConnection& admin)
       admin_(admin),
       cluster_(admin, *this, args().Has("dry-run") ? ChangeMode::kDryRun : ChangeMode::kApply),
       next_progress_(env().clock().Monotonic() + kProgressInterval) {}
+
+Status Session::RunCommand() {
+  deps_.arguments.set_now(env().clock().WallMillis());
+  if (args().omits_cluster()) {
+    auto name = ClusterOrOnlyOne(cluster_, "");
+    if (!name.ok()) return name.status();
+    deps_.arguments.SupplyCluster(*std::move(name));
+  }
+  return command().run(*this);
+}
 
 bool Session::Wait(Duration span) {
   if (WaitUnlessInterrupted(process(), admin_, span)) return true;
@@ -146,6 +157,7 @@ bool Session::interactive() const {
 
 Status Session::Confirm(std::string_view what) {
   if (args().Has("yes") || dry_run() || !interactive()) return {};
+  (void)out().Flush();  // A table may explain the question. The driver reports a write error.
   const std::string question = StrCat("This will ", what, ". Continue? [y/N] ");
   if (process().errors_are_terminal) {
     deps_.errors << TerminalSafe(question) << std::flush;

@@ -62,6 +62,9 @@ class Session final : public AdminObserver {
   };
   Session(Dependencies deps, AdminConnection& admin);
 
+  // Completes the arguments with the current time and the only cluster, and runs the command.
+  Status RunCommand();
+
   const Arguments& args() const { return deps_.arguments; }
   const CommandSpec& command() const { return deps_.command; }
   const ProcessEnvironment& process() const { return deps_.process; }

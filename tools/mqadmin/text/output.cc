@@ -80,6 +80,18 @@ void Output::Write(std::string_view text) {
   }
 }
 
+void Output::WriteHeadings(const std::string& line) {
+  if (!bold_headings_) return Write(line);
+  const size_t end = line.find_last_not_of('\n') + 1;
+  Write(StrCat("\033[1m", line.substr(0, end), "\033[0m", line.substr(end)));
+}
+
+void Output::WritePendingRows() {
+  if (!table_) return;
+  if (std::exchange(headings_pending_, false)) WriteHeadings(table_->HeadingLine());
+  Write(table_->TakeRows());
+}
+
 void Output::WriteJsonLine(const Json& object) {
   if (terminal_) {
     stream_ << TerminalSafeJson(object.text()) << '\n';
@@ -90,6 +102,7 @@ void Output::WriteJsonLine(const Json& object) {
 
 void Output::Text(std::string_view text) {
   if (json()) return;
+  WritePendingRows();
   if (terminal_) {
     Write(TerminalSafe(text));
   } else {
@@ -150,20 +163,29 @@ void Output::TableHeader(const TableFormat& shape) {
     List(shape.key);
     return;
   }
+  WritePendingRows();
+  table_.reset();
+  if (terminal_ && !shape.terminal_headings.empty()) {
+    table_.emplace(shape.terminal_headings);
+    headings_pending_ = true;
+    return;
+  }
   std::vector<std::string> headings;
   for (const std::string_view head : Split(shape.headings, '|')) {
     headings.emplace_back(head.substr(0, head.find('=')));
   }
-  const std::string line = JavaFormat(shape.head_format, headings);
-  if (!bold_headings_) {
-    Write(line);
-    return;
-  }
-  const size_t end = line.find_last_not_of('\n') + 1;
-  Write(StrCat("\033[1m", line.substr(0, end), "\033[0m", line.substr(end)));
+  WriteHeadings(JavaFormat(shape.head_format, headings));
 }
 
 void Output::Row(const TableFormat& shape, const std::vector<Cell>& cells) {
+  if (table_) {
+    std::vector<PlainTable::Entry> entries;
+    for (const Cell& cell : cells) {
+      const bool is_number = ParseDouble(cell.text).has_value() && !cell.json.text().starts_with('"');
+      entries.push_back({TerminalSafe(cell.text), is_number});
+    }
+    return table_->AddRow(std::move(entries));
+  }
   if (!json()) {
     std::vector<std::string> texts;
     for (const Cell& cell : cells) texts.push_back(cell.text);
@@ -187,12 +209,14 @@ void Output::JsonLine(const Json& object) {
 }
 
 Status Output::Flush() {
+  WritePendingRows();
   stream_.flush();
   if (stream_.good()) return {};
   return {StatusCode::kIoError, kOutputWriteError};
 }
 
 void Output::Finish() {
+  WritePendingRows();
   if (json() && !streaming_) {
     Json::Members members;
     for (const Entry& entry : entries_)

@@ -4,6 +4,7 @@
 #include <concepts>
 #include <cstdint>
 #include <iosfwd>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "orbitmq/status.h"
 #include "tools/json/json_value.h"
+#include "tools/mqadmin/text/plain_table.h"
 
 namespace orbitmq::tools {
 
@@ -45,7 +47,13 @@ struct TableFormat {
   std::string_view head_format;  // The JavaFormat string for the titles.
   std::string_view row_format;
   std::string_view headings;
+  // If not empty, a terminal shows a PlainTable with these titles instead. Its rows appear with the next
+  // other output, or on Output::Flush.
+  std::string_view terminal_headings{};
 };
+
+// The format of a table that is printed only if Output::for_people.
+constexpr TableFormat TerminalTable(std::string_view headings) { return {"", "", "", "", headings}; }
 
 inline constexpr char kOutputWriteError[] =
     "cannot write the output: the disk may be full or the pipe closed";
@@ -61,6 +69,8 @@ class Output final {
   bool json() const { return form_ == OutputForm::kJson; }
   // True if text goes to a file or pipe, where a script may expect the exact output of Apache's mqadmin.
   bool for_scripts() const { return !json() && !terminal_; }
+  // True if text goes to a terminal, where the format is free to differ.
+  bool for_people() const { return !json() && terminal_; }
   // Escapes control characters in text from servers and messages, for terminals. Files and pipes get the raw
   // bytes.
   void set_terminal() { terminal_ = true; }
@@ -106,12 +116,16 @@ class Output final {
   std::vector<Json>& List(std::string_view name);
   void Write(std::string_view text);
   void WriteJsonLine(const Json& object);
+  void WriteHeadings(const std::string& line);
+  void WritePendingRows();
   std::ostream& stream_;
   OutputForm form_;
   bool terminal_ = false;
   bool bold_headings_ = false;
   size_t columns_ = 0;
   bool streaming_ = false;
+  std::optional<PlainTable> table_;
+  bool headings_pending_ = false;  // Of `table_`.
   struct Entry {
     std::string name;
     bool is_list = false;

@@ -7,12 +7,22 @@
 
 #include "common/base/strings.h"
 #include "common/base/time_text.h"
-#include "common/message/delay_levels.h"
+#include "tools/admin/text/durations.h"
 
 namespace orbitmq::tools {
 
-Result<int64_t> ParseToolTime(std::string_view text) {
+Result<int64_t> ParseToolTime(std::string_view text, int64_t now_ms) {
+  if (text == "now") return now_ms;
   if (const auto millis = ParseInt<int64_t>(text)) return *millis;
+  if (text.starts_with('-') || text.starts_with('+')) {
+    if (const auto span = ParseToolDuration(text.substr(1)))
+      return text[0] == '-' ? now_ms - span->count() : now_ms + span->count();
+  }
+  if (ParseToolDuration(text)) {
+    return Status(StatusCode::kInvalidArgument,
+                  StrCat("'", text, "' is a duration; write -", text, " for a time in the past, or +", text,
+                         " for one in the future"));
+  }
   if (const auto time = ParseTimeText(text, DefaultZone::kLocal); time.ok()) return *time;
   const std::string copy(text);
   std::tm local{};
@@ -25,25 +35,17 @@ Result<int64_t> ParseToolTime(std::string_view text) {
                      local.tm_mon <= 12 && local.tm_mday >= 1 && local.tm_mday <= 31 && local.tm_hour < 24 &&
                      local.tm_min < 60 && local.tm_sec < 60;
   if (!valid) {
-    return Status(StatusCode::kInvalidArgument,
-                  StrCat("'", Printable(text),
-                         "' is not a valid time; use epoch milliseconds, a local time (2026-01-31, "
-                         "2026-01-31 13:45, 2026-01-31T13:45:10 or Apache's 2026-01-31#13:45:10:000), or a "
-                         "time with a zone (2026-01-31T13:45:10+02:00)"));
+    return Status(
+        StatusCode::kInvalidArgument,
+        StrCat("'", Printable(text),
+               "' is not a valid time; use now, a relative time (-10m, -7d, +2h), epoch milliseconds, "
+               "a local time (2026-01-31, 2026-01-31 13:45, 2026-01-31T13:45:10 or Apache's "
+               "2026-01-31#13:45:10:000), or a time with a zone (2026-01-31T13:45:10+02:00)"));
   }
   local.tm_year -= 1900;
   local.tm_mon -= 1;
   local.tm_isdst = -1;
   return static_cast<int64_t>(std::mktime(&local)) * 1000 + millis;
-}
-
-std::optional<Millis> ParseToolDuration(std::string_view text) {
-  if (text.ends_with("ms")) {
-    const auto count = ParseInt<int64_t>(text.substr(0, text.size() - 2));
-    return count && *count >= 0 ? std::optional(Millis(*count)) : std::nullopt;
-  }
-  const auto levels = ParseDelayLevels(text);
-  return levels.ok() && levels->size() == 1 ? std::optional(levels->front()) : std::nullopt;
 }
 
 }  // namespace orbitmq::tools

@@ -13,7 +13,8 @@ namespace {
 
 constexpr char kTopFormat[] = "%-40s %-40s %12s %12s %14s%n";
 constexpr TableFormat kBusiest = {"busiest", kTopFormat, kTopFormat,
-                                  "#Topic|#Group|#InTPS=inPerSecond|#OutTPS=outPerSecond|#Lag"};
+                                  "#Topic|#Group|#InTPS=inPerSecond|#OutTPS=outPerSecond|#Lag",
+                                  "TOPIC|GROUP|IN/S|OUT/S|LAG"};
 
 struct BusyRow {
   std::string topic;
@@ -36,6 +37,7 @@ Result<std::vector<BusyRow>> CollectRows(Session& session) {
   std::vector<BusyRow> rows;
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic) || IsDlqTopic(topic)) continue;
+    if (IsSystemTopic(topic) && session.out().for_people()) continue;
     const auto traffic = TrafficOfTopic(session.cluster(), topic);
     if (AdminConnection::Unreachable(traffic.status())) return traffic.status();
     if (!traffic.ok()) continue;  // The topic has since been deleted, or has no broker.
@@ -63,7 +65,7 @@ Status ShowOnce(Session& session, bool refreshed) {
     session.out().ClearScreen();
     session.out().set_columns(session.process().columns());
     session.out().Line(StrCat(HumanSeconds(session.env().clock().WallMillis()), "  ", rows->size(),
-                              " active topic/group pairs; rates are averages over the last minute"));
+                              " active topic/group pairs; one-minute averages"));
   }
   session.out().TableHeader(kBusiest);
   for (size_t i = 0; i < rows->size() && i < count; ++i) {
@@ -95,7 +97,7 @@ constexpr CliOption kTop[] = {
     {"s", "sort", ValueKind::kChoice, Need::kOptional,
      "sort key; 'traffic' is the sum of the in and out rates (default: traffic)", "traffic|in|out|lag"},
     {"c", "count", ValueKind::kInt, Need::kOptional, "number of rows (default: 20)"},
-    {"i", "interval", ValueKind::kInt, Need::kOptional,
+    {"i", "interval", ValueKind::kSeconds, Need::kOptional,
      "refresh interval on a terminal, in seconds (default: 3)"}};
 
 constexpr CommandSpec kTopCommands[] = {

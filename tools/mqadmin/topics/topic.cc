@@ -7,24 +7,29 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/json/json.h"
+#include "tools/admin/query/topics/inventory.h"
 #include "tools/admin/query/topics/topic_retention.h"
 #include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/java_text.h"
+#include "tools/admin/text/plural.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
 namespace {
 
 constexpr TableFormat kTopicsByCluster = {"topics", "%-20s  %-48s  %-48s%n", "%-20s  %-64s  %-64s%n",
-                                          "#Cluster Name=cluster|#Topic|#Consumer Group=group"};
+                                          "#Cluster Name=cluster|#Topic|#Consumer Group=group",
+                                          "CLUSTER|TOPIC|GROUP"};
+constexpr TableFormat kTopicNames = TerminalTable("TOPIC");
 constexpr char kRouteFormat[] = "%-45s %-32s %-50s %-10s %-11s %-5s%n";
 constexpr TableFormat kRoute = {
     "brokers", kRouteFormat, kRouteFormat,
     "#ClusterName=cluster|#BrokerName|#BrokerAddrs|#ReadQueue=readQueues|#WriteQueue=writeQueues|#Perm"};
 constexpr TableFormat kTopicQueues = {"queues", "%-32s  %-4s  %-20s  %-20s    %s%n",
                                       "%-32s  %-4s  %-20s  %-20s    %s%n",
-                                      "#Broker Name|#QID|#Min Offset|#Max Offset|#Last Updated"};
+                                      "#Broker Name|#QID|#Min Offset|#Max Offset|#Last Updated",
+                                      "BROKER|QUEUE|FIRST OFFSET|NEXT OFFSET|LAST WRITE"};
 
 constexpr char kRetentionFormat[] = "%-22s  %-40s  %-14s  %-14s  %s%n";
 constexpr TableFormat kRetention = {"topics", kRetentionFormat, kRetentionFormat,
@@ -53,7 +58,26 @@ Status ListTopicsByCluster(Session& session, const std::vector<std::string>& all
   return {};
 }
 
+Status ListApplicationTopics(Session& session) {
+  const auto listed = ListTopics(session.cluster(), TopicSource::kNameServers);
+  if (!listed.ok()) return listed.status();
+  std::vector<std::string> topics;
+  for (const ListedTopic& topic : *listed) {
+    if (topic.kind == TopicKind::kApplication) topics.push_back(topic.name);
+  }
+  if (session.args().Has("clusterModel")) {
+    if (Status shown = ListTopicsByCluster(session, topics); !shown.ok()) return shown;
+  } else {
+    session.out().TableHeader(kTopicNames);
+    for (const std::string& topic : topics) session.out().Row(kTopicNames, {topic});
+  }
+  if (const int64_t hidden = std::ssize(*listed) - std::ssize(topics); hidden > 0)
+    session.out().Line(StrCat("\n", Pluralize(hidden, "internal topic"), " not shown; see --all"));
+  return {};
+}
+
 Status RunTopicList(Session& session) {
+  if (session.out().for_people() && !session.args().Has("all")) return ListApplicationTopics(session);
   const auto topics = session.admin().FetchTopics();
   if (!topics.ok()) return topics.status();
   if (session.args().Has("clusterModel")) return ListTopicsByCluster(session, topics->topic_list);
@@ -114,7 +138,10 @@ Status RunTopicStatus(Session& session) {
   }
   const std::string tps = proto::FormatJavaDouble(all.topic_put_tps);
   session.out().Line("");
-  session.out().Field("inPerSecond", Cell(tps, all.topic_put_tps), StrCat("Topic Put TPS: ", tps));
+  session.out().Field("inPerSecond", Cell(tps, all.topic_put_tps),
+                      session.out().for_people()
+                          ? StrCat(JavaFixed(all.topic_put_tps, 2), " messages per second")
+                          : StrCat("Topic Put TPS: ", tps));
   return {};
 }
 
@@ -185,7 +212,9 @@ constexpr CliOption kAllocateMq[] = {
     kTopicOption, {"i", "ipList", ValueKind::kText, Need::kRequired, "comma-separated client addresses"}};
 constexpr CliOption kOnlyTopic[] = {kTopicOption};
 constexpr CliOption kTopicList[] = {{"c", "clusterModel", ValueKind::kFlag, Need::kOptional,
-                                     "also show each topic's cluster and consumer groups"}};
+                                     "also show each topic's cluster and consumer groups"},
+                                    {"", "all", ValueKind::kFlag, Need::kOptional,
+                                     "on a terminal, also list the retry, dead-letter and system topics"}};
 constexpr CliOption kTopicRetention[] = {
     {"b", "brokerAddr", ValueKind::kAddress, Need::kOptional, "show only this broker"},
     {"c", "clusterName", ValueKind::kCluster, Need::kOptional, "show only the masters of this cluster"},

@@ -46,9 +46,24 @@ Result<TopicUpdate> ReadTopicUpdate(const Arguments& args) {
   return update;
 }
 
+void PrintTopicTable(Output& out, const ChangedTopics& changed) {
+  constexpr TableFormat kTable = TerminalTable("BROKER|READ QUEUES|WRITE QUEUES|PERMISSION|ATTRIBUTES");
+  constexpr const char* kPermissions[] = {"none", "write", "read", "read, write"};
+  out.TableHeader(kTable);
+  for (const auto& [broker, topic] : changed) {
+    std::vector<std::string> attributes;
+    if (topic.order) attributes.emplace_back("ordered");
+    for (const auto& [name, value] : topic.attributes) attributes.push_back(AttributeText(name, value));
+    out.Row(kTable, {broker.ToString(), topic.read_queue_nums, topic.write_queue_nums,
+                     kPermissions[(topic.perm & (proto::kPermRead | proto::kPermWrite)) >> 1],
+                     attributes.empty() ? "-" : Join(attributes, ",")});
+  }
+}
+
 // Prints each distinct configuration once.
 void PrintTopicConfigs(Session& session, const ChangedTopics& changed) {
   if (session.dry_run() || changed.empty()) return;
+  if (session.out().for_people()) return PrintTopicTable(session.out(), changed);
   std::set<std::string> texts;
   for (const auto& [broker, topic] : changed) texts.insert(TopicConfigText(topic));
   for (const std::string& text : texts) session.out().Line(text);
@@ -268,7 +283,8 @@ constexpr CliOption kUpdateTopic[] = {
     {"a", "attributes", ValueKind::kText, Need::kOptional,
      "comma-separated attribute changes: +key=value sets, -key removes. Keys include message.type, "
      "lite.topic.expiration (idle minutes after which a lite topic expires), "
-     "reserve.time (hours to keep the messages) and dedup.window (seconds, from 0 to 86400, within which a "
+     "reserve.time (hours to keep the messages, or a duration such as 7d) and dedup.window (seconds, from 0 "
+     "to 86400, within which a "
      "send with the unique id of a stored message is not stored again; 0 = off)"},
     kTopicOption,
     {"r", "readQueueNums", ValueKind::kInt, Need::kOptional,

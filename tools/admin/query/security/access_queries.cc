@@ -42,9 +42,15 @@ Result<std::string> ClusterOrOnlyOne(Cluster& cluster, std::string name) {
   if (!name.empty()) return name;
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
-  if (view->cluster_addr_table.size() == 1) return view->cluster_addr_table.begin()->first;
-  return UsageError(
-      StrCat("the NameServers know ", view->cluster_addr_table.size(), " clusters; specify --clusterName"));
+  std::vector<std::string> names;
+  for (const auto& [known, brokers] : view->cluster_addr_table) names.push_back(Printable(known));
+  if (names.size() == 1) return view->cluster_addr_table.begin()->first;
+  if (names.empty()) {
+    return Status(StatusCode::kNotFound,
+                  "the NameServers know no cluster; check that a broker is running and registers with them");
+  }
+  return UsageError(StrCat("the NameServers know ", names.size(), " clusters (", Join(names, ", "),
+                           "); specify --clusterName"));
 }
 
 std::vector<Endpoint> BrokersToChange(Cluster& cluster, const std::vector<Endpoint>& brokers,
