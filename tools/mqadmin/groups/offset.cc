@@ -28,18 +28,18 @@ OffsetReset ResetFromOptions(const Arguments& args) {
 }
 
 // Prints the new offsets, including those that were reset before a broker failed. A non-empty heading is
-// printed above its table.
+// printed above its table, except on a terminal.
 void PrintResetResult(Session& session, const OffsetResetResult& moved, const TableFormat& by_offsets,
                       const std::string& head = {}, const std::string& head_by_offsets = {}) {
   if (moved.by_brokers) {
-    if (!head.empty()) session.ReportSuccess(head);
+    if (!head.empty() && !session.out().for_people()) session.ReportSuccess(head);
     session.out().TableHeader(kOffsets);
     for (const auto& [queue, offset] : moved.queues) {
       session.out().Row(kOffsets, {Cell::Truncated(queue.broker_name, 32), queue.queue_id, offset});
     }
   }
   if (!moved.by_offsets) return;
-  if (!head_by_offsets.empty()) session.ReportSuccess(head_by_offsets);
+  if (!head_by_offsets.empty() && !session.out().for_people()) session.ReportSuccess(head_by_offsets);
   session.out().TableHeader(by_offsets);
   for (const QueueReset& row : moved.rows) {
     session.out().Row(by_offsets,
