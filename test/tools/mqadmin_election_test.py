@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that mqadmin's produce and consume wait for the election of a new master.
+"""Tests that mqadmin's commands keep working through the election of a new master.
 
 usage: mqadmin_election_test.py BIN_DIR [CASE...]
 """
 
 import contextlib
+import re
 import signal
 import subprocess
 import sys
@@ -90,6 +91,7 @@ def option_for_every_broker_is_confirmed(fixture):
 
 @case
 def commands_that_start_without_a_master_wait_for_one(fixture):
+    fixture.run("sendMessage", "-t", fixture.topic("stored"), "-p", "early", "-b", NAME, "-i", 0)
     fixture.topic("late")
     fixture.processes["controller"].signal(signal.SIGSTOP)
     fixture.processes.pop(1).kill()
@@ -103,6 +105,15 @@ def commands_that_start_without_a_master_wait_for_one(fixture):
             assert process.returncode == 0, errors
         assert read.read_text() == "elected\n"
     assert fixture.json("consumerProgress", "-g", "late", "-t", "late")["lag"] == 0
+
+
+@case
+def offset_id_is_found_after_its_broker_has_gone(fixture):
+    shown = fixture.run("queryMsgByOffset", "-t", "stored", "-b", NAME, "-i", 0, "-o", 0).stdout
+    offset_id = re.search(r"OffsetID: +(\w+)", shown)[1]
+    assert offset_id in fixture.run("queryMsgById", "-t", "stored", "-i", offset_id).stdout
+    # The same position in the log of another broker is another message.
+    fixture.run("queryMsgById", "-t", "stored", "-i", offset_id[:8] + "00000001" + offset_id[16:], code=1)
 
 
 @case

@@ -7,7 +7,6 @@
 #include "common/base/base64.h"
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
-#include "common/message/message_id.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
@@ -108,27 +107,6 @@ ApiResult GetProducers(ApiCall& call) {
   return Json::Members{{"items", Json::ArrayOf(by_address, to_json)}, {"scanned", page->scanned}};
 }
 
-// An offset id contains a broker's address. FindById would connect to any address, so this checks it first.
-std::optional<ShownMessage> FindByOffsetId(Cluster& cluster, const std::string& topic,
-                                           const std::string& id) {
-  const auto decoded = DecodeOffsetMessageId(id);
-  if (!decoded.ok()) return std::nullopt;
-  const auto route = cluster.Route(topic);
-  if (!route.ok()) return std::nullopt;
-  for (const proto::BrokerData& broker : route->broker_datas) {
-    for (const auto& [broker_id, address] : broker.broker_addrs) {
-      if (address != decoded->store_host.ToString()) continue;
-      auto found = FindById(cluster, {.topic = topic, .cluster = "", .id = id});
-      if (found.status().wire_code() == proto::ResponseCode::kServiceNotAvailable)
-        cluster.observer().ReportServerFailure(found.status());
-      if (!found.ok()) return std::nullopt;
-      found->broker_name = broker.broker_name;
-      return *std::move(found);
-    }
-  }
-  return std::nullopt;
-}
-
 ApiResult SearchTopic(ApiCall& call) {
   const std::string topic = call.parameters().Text("topic");
   const std::string text = call.parameters().Text("q");
@@ -148,7 +126,10 @@ ApiResult SearchTopic(ApiCall& call) {
     if (!messages.ok() && messages.status().wire_code() != proto::ResponseCode::kNoMessage)
       return messages.status();
   }
-  if (const auto message = FindByOffsetId(call.cluster(), topic, text)) add(*message);
+  // Not FindById, which would connect to any address that a visitor encodes in an id.
+  const auto by_offset = FindByOffsetId(call.cluster(), {.topic = topic, .cluster = "", .id = text});
+  if (!by_offset.ok()) call.cluster().observer().ReportServerFailure(by_offset.status());
+  if (by_offset.ok() && *by_offset) add(**by_offset);
   if (found.empty()) {
     const auto route = call.cluster().Route(topic);
     if (route.ok() && HasArchivedMessages(call.cluster(), BrokersOfRoute(*route), topic))

@@ -2,6 +2,7 @@
 #include "tools/admin/query/messages/message_lookup.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "common/base/strings.h"
@@ -15,6 +16,40 @@ namespace {
 constexpr int32_t kScanBatch = 32;
 
 }  // namespace
+
+Result<std::optional<ShownMessage>> FindByOffsetId(Cluster& cluster, const IdQuery& query) {
+  const auto id = DecodeOffsetMessageId(query.id);
+  if (!id.ok() || id->store_host.port <= 0 || id->store_host.port > 65535)
+    return std::optional<ShownMessage>();
+  auto route = cluster.Route(query.cluster.empty() ? query.topic : query.cluster);
+  if (!route.ok()) return route.status();
+  // The id has the address of the master that stored the message. That broker may be gone, or advertise a
+  // host name. Then any group may have the record, which repeats the address.
+  const auto lacks_address = [address = id->store_host.ToString()](const proto::BrokerData& group) {
+    return std::ranges::none_of(group.broker_addrs,
+                                [&](const auto& replica) { return replica.second == address; });
+  };
+  if (!std::ranges::all_of(route->broker_datas, lacks_address))
+    std::erase_if(route->broker_datas, lacks_address);
+  Status failure;
+  for (const proto::BrokerData& group : route->broker_datas) {
+    const auto broker = SelectAddress(group);
+    if (!broker) continue;
+    const auto records =
+        cluster.admin().Call(&net::AdminStub::ViewMessage, *broker,
+                             proto::ViewMessageRequestHeader{query.topic, id->log_offset.value});
+    // The message may exist in tiered storage, where a search by key would not find it.
+    if (records.status().wire_code() == proto::ResponseCode::kServiceNotAvailable) failure = records.status();
+    if (!records.ok()) continue;
+    auto messages = DecodeMessages(records->view(), group.broker_name);
+    if (!messages.ok() || messages->empty()) continue;
+    ShownMessage& message = messages->front();
+    if (message.view.topic == query.topic && message.view.store_host == id->store_host)
+      return std::optional(std::move(message));
+  }
+  if (!failure.ok()) return failure;
+  return std::optional<ShownMessage>();
+}
 
 Result<ShownMessage> FindById(Cluster& cluster, const IdQuery& query) {
   const std::string& topic = query.topic;
@@ -32,8 +67,13 @@ Result<ShownMessage> FindById(Cluster& cluster, const IdQuery& query) {
       auto messages = DecodeMessages(records->view(), "");
       if (!messages.ok()) return messages.status();
       if (!messages->empty() && messages->front().view.topic == topic) return std::move(messages->front());
+    } else if (records.status().wire_code() < 0) {
+      auto copy = FindByOffsetId(cluster, query);
+      if (!copy.ok()) return copy.status();
+      if (*copy) return std::move(**copy);
     }
   }
+  // This also reports the brokers that cannot be asked.
   auto found = FindByKey(
       cluster,
       {.topic = topic, .cluster = query.cluster, .key = query.id, .unique = true, .count = kUniqueKeyMax});

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,10 @@ struct TraceEvent {
   TraceRecord record;
   std::string client_host;
 };
+
+// Finds a message by its offset id, at the brokers in the topic's route; it never contacts the address in the
+// id. Returns nullopt if the text is no offset id, or no broker that responds has the message.
+Result<std::optional<ShownMessage>> FindByOffsetId(Cluster& cluster, const IdQuery& query);
 
 // Finds a message by its offset id (assigned by the broker) or its unique key (assigned by the client).
 Result<ShownMessage> FindById(Cluster& cluster, const IdQuery& query);
