@@ -6,6 +6,7 @@
 #include "tools/admin/query/groups/lite_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
+#include "tools/mqadmin/text/tool_time.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -73,7 +74,10 @@ Status RunResetOffsetByTime(Session& session) {
   const Arguments& args = session.args();
   OffsetReset reset = ResetFromOptions(args);
   const std::string given = args.Text("timestamp");
-  reset.timestamp = args.Time("timestamp", 0);
+  // Not a kTime option, whose error prints the usage with --java-exit; Apache's tool prints none here.
+  const auto time = ParseToolTime(given, session.env().clock().WallMillis());
+  if (!time.ok()) return UsageError(StrCat("option -s/--timestamp: ", time.status().text()));
+  reset.timestamp = *time;
   const auto queue_id = static_cast<int32_t>(args.Number("queue", 0));
   if (queue_id < 0) return UsageError(StrCat("option -q/--queue: ", queue_id, " is not a valid queue id"));
   // Apache's mqadmin ignores an incomplete selection and resets every queue, which can skip the backlog.
@@ -140,7 +144,7 @@ constexpr CliOption kCluster = {"c", "cluster", ValueKind::kCluster, Need::kOpti
 constexpr CliOption kResetOffsetByTime[] = {
     kGroup,
     kOffsetTopic,
-    {"s", "timestamp", ValueKind::kTime, Need::kRequired,
+    {"s", "timestamp", ValueKind::kText, Need::kRequired,
      "target time, such as now, -10m or 2026-01-31T13:45"},
     kForce,
     {"", "cplus", ValueKind::kFlag, Need::kOptional, "ignored; brokers detect C++ clients automatically"},
