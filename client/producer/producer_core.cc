@@ -132,7 +132,8 @@ void ProducerCore::Enqueue(OutgoingMessage&& outgoing, SendTarget&& target, Send
                                                   .message = std::move(outgoing),
                                                   .target = std::move(target),
                                                   .blocking = call.mode == SendMode::kBlocking,
-                                                  .blocks_key = call.blocks_key});
+                                                  .blocks_key = call.blocks_key,
+                                                  .positions = std::move(call.positions)});
   accumulator_->AddSolo(topic, std::move(send));
 }
 
@@ -179,7 +180,9 @@ void ProducerCore::PrepareBlocking(std::span<Message> messages, SendCall& call) 
       done(result.ok() ? std::move(result) : result.status().WithPersisted(Persisted::kMaybe));
     };
   }
-  call.done = async_.Observe({messages, call.half}, call.selector_thread, std::move(call.done));
+  ClientObserver::SendStates observed = async_.BeforeSend({messages, call.half});
+  if (!observed.empty()) call.positions = observed.front().positions;
+  call.done = async_.Track(messages, std::move(observed), call.selector_thread, std::move(call.done));
   call.timeout = TimeoutOf(call.options, options_.send_timeout);
   call.key = EnterKey(messages, call.options);
 }
@@ -249,6 +252,7 @@ std::optional<ProducerCore::SendCall> ProducerCore::PrepareAsync(const std::shar
                                                                  ClientObserver::SendStates observed,
                                                                  const AsyncSends::Admission& admission) {
   SendCall call{SendMode::kAsync, std::move(options), async_.CompletionOf(send, admission)};
+  if (!observed.empty()) call.positions = observed.front().positions;
   call.done = async_.Track(send->messages(), std::move(observed), {}, std::move(call.done));
   call.timeout = TimeoutOf(call.options, options_.async_timeout);
   call.key = EnterKey(send->messages(), call.options);

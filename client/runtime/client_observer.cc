@@ -265,6 +265,7 @@ ClientObserver::SendStates ClientObserver::BeforeSend(const OutgoingSend& sendin
     state().tag = message.tag;
     state().keys = Join(message.keys, " ");
   }
+  if (states.size() > 1) states.front().positions = std::make_shared<std::string>();
   return states;
 }
 
@@ -278,7 +279,8 @@ Completion<SendResult> ClientObserver::TrackSend(std::span<const Message> messag
     for (const size_t bytes : sizes) self->RecordMetrics(&ClientMetrics::sent, combined.ok(), bytes, took);
     if (states.empty()) return;
     std::vector<Result<SendResult>> each(states.size(), SendResult());
-    BatchResults batch(std::move(combined));
+    const std::shared_ptr<std::string>& positions = states.front().positions;
+    BatchResults batch(std::move(combined), positions ? std::move(*positions) : std::string());
     for (Result<SendResult>& result : each) batch.Next(result);
     for (size_t i = 0; i < states.size(); ++i) self->TraceSend(states[i], sizes[i], each[i], took);
     if (std::ranges::all_of(states, [](const SendState& state) { return state.after_hooks.empty(); })) return;

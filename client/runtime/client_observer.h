@@ -58,6 +58,8 @@ class ClientObserver final : public std::enable_shared_from_this<ClientObserver>
     std::string_view type;
     std::string tag;
     std::string keys;
+    // For the first message of a batch: receives proto::SendMessageResponseHeader::orbitmq_positions.
+    std::shared_ptr<std::string> positions;
   };
   using SendStates = std::vector<SendState>;  // One for each message, or none if all would be empty.
   // Runs the hooks on the calling thread, and adds the trace context.

@@ -152,6 +152,23 @@ TEST_F(AccumulatorTest, IdempotencyKeys_ShareARequest_AndDuplicatesGetTheirOrigi
   EXPECT_EQ(PullAll("D").size(), 6u);
 }
 
+TEST_F(AccumulatorTest, ExplicitBatchWithDuplicates_HooksGetTheOriginalsOffsets) {
+  std::string offsets;
+  config_.client.send_hooks = {[&offsets](Message&) -> AfterSend {
+    return [&offsets](const Result<SendResult>& sent) { offsets.insert(0, StrCat(sent->queue_offset)); };
+  }};
+  Open(1, "+dedup.window=300");
+  for (const std::string_view keys : {"abc", "dbea"}) {
+    std::vector<Message> batch;
+    for (const char key : keys) batch.push_back({.topic = "D", .body = "x", .idempotency_key = {key}});
+    offsets.clear();
+    ASSERT_TRUE(
+        Await<SendResult>([&](auto done) { producer_->SendBatch(batch, {.sharding_key = "k"}, done); }).ok());
+    Run(Millis(10));
+  }
+  EXPECT_EQ(offsets, "4251");
+}
+
 TEST_F(AccumulatorTest, Outage_ShorterThanTheTimeout_FailsNothing) {
   config_.ordered = true;
   Open();
