@@ -21,7 +21,8 @@ constexpr Duration kQuotaRateWindow = std::chrono::seconds(5);
 // Rejected copies are tried again every second, which must fit between this debt and that of sends.
 constexpr Duration kConsumerDebtMax = std::chrono::seconds(3);
 constexpr Duration kThrottledGroupMemory = std::chrono::minutes(1);
-// Per account. Further groups are throttled all the same, but `mqadmin why` does not report it.
+// Per account. Further groups are throttled all the same, but have no share of their own, and `mqadmin why`
+// does not report it.
 constexpr size_t kThrottledGroupsMax = 256;
 constexpr size_t kThrottledGroupBytesMax = 255;
 constexpr size_t kInheritedQuotasListedMax = 1000;
@@ -36,7 +37,10 @@ struct QuotaLedger::Account {
   proto::QuotaStatus status;
   // For each rate limit: the tokens that the bucket lacks as of `refilled_at`, and the use since the last
   // sample.
-  std::array<double, kConnectionsLimit> spent{};
+  using Tokens = std::array<double, kConnectionsLimit>;
+  Tokens spent{};
+  // The part of `spent` that each group has caused. The groups are repaid in equal shares.
+  std::map<std::string, Tokens, std::less<>> spent_by_group;
   std::array<int64_t, kConnectionsLimit> unsampled{};
   MonoTime refilled_at{};
   std::set<uint64_t> peers;
@@ -47,6 +51,28 @@ struct QuotaLedger::Account {
     const double elapsed = QuotaSeconds(now - std::exchange(refilled_at, now)).count();
     for (size_t i = 0; i < spent.size(); ++i)
       spent[i] = limit(i) == 0 ? 0 : std::max(0.0, spent[i] - elapsed * static_cast<double>(limit(i)));
+    const double share = elapsed / static_cast<double>(std::max<size_t>(spent_by_group.size(), 1));
+    for (auto& [group, tokens] : spent_by_group) {
+      for (size_t i = 0; i < spent.size(); ++i)
+        tokens[i] = std::clamp(tokens[i] - share * static_cast<double>(limit(i)), 0.0, spent[i]);
+    }
+    std::erase_if(spent_by_group, [](const auto& entry) { return entry.second == Tokens(); });
+  }
+  // The tokens that hold back `group`, which may be empty. One that uses less than its share is not held back
+  // by the debt of the others.
+  double SpentFor(std::string_view group, size_t index) const {
+    if (group.empty() || spent_by_group.size() >= kThrottledGroupsMax) return spent[index];
+    const auto own = spent_by_group.find(group);
+    if (own == spent_by_group.end()) return 0;
+    return std::min(spent[index], own->second[index] * static_cast<double>(spent_by_group.size()));
+  }
+  void Spend(const std::string& group, size_t index, int64_t amount) {
+    unsampled[index] += amount;
+    if (limit(index) == 0) return;
+    spent[index] = std::max(0.0, spent[index] + static_cast<double>(amount));
+    if (amount > 0 && !group.empty() &&
+        (spent_by_group.size() < kThrottledGroupsMax || spent_by_group.contains(group)))
+      spent_by_group[group][index] += static_cast<double>(amount);
   }
   void SetLimits(const proto::QuotaValues& values, MonoTime now) {
     Refill(now);
@@ -125,12 +151,12 @@ QuotaLedger::Admission QuotaLedger::Admit(const Request& request) {
     connections_.emplace(*request.peer_id, account);
   }
   if (admission.ticket.accounts.empty()) return admission;
+  admission.ticket.group = group.substr(0, kThrottledGroupBytesMax);
   const Duration debt_max = request.for_consumer ? kConsumerDebtMax : Duration(proto::kQuotaDelayMax);
   if (const Debt debt = LargestDebt(admission.ticket); debt.repaid_in > debt_max) {
     return {{}, Reject(debt, group), std::min<Duration>(debt.repaid_in - debt_max, proto::kQuotaDelayMax)};
   }
   Charge(admission.ticket, request.cost);
-  admission.ticket.group = group.substr(0, kThrottledGroupBytesMax);
   return admission;
 }
 
@@ -152,7 +178,7 @@ QuotaLedger::Debt QuotaLedger::LargestDebt(const Ticket& ticket) {
     account->Refill(now);
     for (const size_t i : {first, first + 1}) {
       if (account->limit(i) == 0) continue;
-      const double seconds = account->spent[i] / static_cast<double>(account->limit(i)) - 1;
+      const double seconds = account->SpentFor(ticket.group, i) / static_cast<double>(account->limit(i)) - 1;
       const auto repaid_in =
           std::chrono::duration_cast<Duration>(QuotaSeconds(std::min(seconds, kSecondsMax)));
       if (repaid_in > largest.repaid_in) largest = {account.get(), i, repaid_in};
@@ -166,11 +192,8 @@ void QuotaLedger::Charge(const Ticket& ticket, Cost cost) {
   const size_t first = MessageLimitOf(ticket.activity);
   for (const auto& account : ticket.accounts) {
     account->Refill(now);
-    for (const auto& [i, amount] : {std::pair(first, cost.messages), std::pair(first + 1, cost.bytes)}) {
-      account->unsampled[i] += amount;
-      if (account->limit(i) != 0)
-        account->spent[i] = std::max(0.0, account->spent[i] + static_cast<double>(amount));
-    }
+    account->Spend(ticket.group, first, cost.messages);
+    account->Spend(ticket.group, first + 1, cost.bytes);
   }
 }
 

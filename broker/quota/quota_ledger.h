@@ -24,6 +24,7 @@ namespace orbitmq::broker {
 //
 // Each rate limit is a token bucket that holds one second's worth and may go into debt. A request is admitted
 // unless a debt would take longer than proto::kQuotaDelayMax to repay, whatever the request's own size.
+// The groups that consume under one quota are each guaranteed an equal share of it.
 //
 // Threads: any; one leaf lock.
 // Invariant: a rejected request is charged to no account.

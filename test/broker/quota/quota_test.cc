@@ -136,6 +136,24 @@ TEST_F(QuotaTest, Pulls_AreChargedForTheirMessages_WhileOtherGroupsAndCommitsAre
   EXPECT_LT(TimeOf(*caller_, PullRequest({.max = 1})), kUndelayed);
 }
 
+TEST_F(QuotaTest, SmallGroup_IsServedBesideALargeOne_AndTheTopicsQuotaHolds) {
+  SendTo(0, 31);
+  Admin(SetQuota({.kind = "topic", .name = "T", .consume_messages = 100}));
+  std::vector<decltype(caller_->CallAsync(PullRequest({}), seconds(5)))> pulls;
+  const MonoTime began = scheduler_.now();
+  size_t messages = 0;
+  while (scheduler_.now() - began < seconds(30)) {
+    for (int i = 0; i < 8; ++i)
+      pulls.push_back(caller_->CallAsync(PullRequest({.group = "large"}), seconds(5)));
+    Run(milliseconds(100));
+    EXPECT_LT(TimeOf(*caller_, PullRequest({.group = "small", .max = 4})), kUndelayed);
+    messages += 4;
+  }
+  Run(seconds(1));
+  for (const auto& pull : pulls) messages += (*pull)->code == 0 ? Decode(**pull).size() : 0;
+  EXPECT_NEAR(static_cast<double>(messages), 3200, 300);
+}
+
 TEST_F(QuotaTest, LongPoll_IsChargedWhenItReturns) {
   Admin(SetQuota({.kind = "topic", .name = "T", .consume_bytes = 1000}));
   const auto polled = caller_->CallAsync(PullRequest({.offset = 1, .wait = seconds(15)}), seconds(30));
