@@ -109,6 +109,7 @@ orbitmq_module(NAME broker
     metadata/topic_table.cc
     metadata/user_table.cc
     pop/apache_revive_log.cc
+    pop/lease_window.cc
     pop/lite_delivery.cc
     pop/lite_requests.cc
     pop/lite_subscriptions.cc

@@ -396,10 +396,12 @@ void PopPolls::WakeLiteClients() {
 
 // The oldest poll goes first, so that a consumer's topics take turns in its window.
 void PopPolls::RetryThrottled() {
+  if (throttled_.empty()) return;
+  const MonoTime now = deps_.service.env.clock().Monotonic();
   for (auto next = throttled_.begin(); next != throttled_.end() && !deps_.journal.congested();) {
     const uint64_t id = *next++;
     ParkedPoll& parked = parked_polls_.find(id)->second;
-    if (parked.throttled != nullptr && parked.throttled->window().available() == 0) continue;
+    if (parked.throttled != nullptr && !parked.throttled(now)) continue;
     if (TryServe(parked) == Outcome::kReplied) {
       Unpark(id);
     } else if (parked.throttled == nullptr) {

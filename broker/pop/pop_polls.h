@@ -97,7 +97,7 @@ class PopPolls final {
     PopPoll poll;
     uint64_t id = 0;
     SharedLimit::Reservation reservation{};
-    std::shared_ptr<PopConsumer> throttled{};  // The consumer, if its window was full at the last search.
+    PopWindowCheck throttled{};    // Null unless the consumer's window was full at the last search.
     MonoTime skipped_at = kNever;  // Set while another poll with `wake_one` has been notified instead.
     uint64_t seed = 0;         // PopSearch::random. A search that is repeated after a miss keeps its order.
     uint64_t disk_ticket = 0;  // Its position among the polls that await the disk, or 0.

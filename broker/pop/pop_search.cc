@@ -41,9 +41,10 @@ class Searcher final {
                         poll_.invisible / (BugInjected(Bug::kPopExpireEarly) ? 2 : 1);
     if (poll_.kind != PopPoll::Kind::kPop || poll_.ordered) return;
     new_delivery_.first_due = new_delivery_.due;
-    if (auto limited = search_.tracker.consumers().FindLimited(search_.request, poll_.group)) {
-      messages_max_ = std::min(messages_max_, limited->window().available());
-      if (messages_max_ == 0) result_.throttled = std::move(limited);
+    if (poll_.lease_holder.empty()) {
+      ApplyConsumerWindow();
+    } else {
+      ApplyLeaseWindow();
     }
   }
 
@@ -67,6 +68,27 @@ class Searcher final {
     std::vector<std::pair<int64_t, Bytes>> messages{};  // Offsets and records.
     size_t redelivered = 0;  // This many of the first messages are already in flight.
   };
+
+  void ApplyConsumerWindow() {
+    const auto limited = search_.tracker.consumers().FindLimited(search_.request, poll_.group);
+    if (limited == nullptr) return;
+    messages_max_ = std::min(messages_max_, limited->window().available());
+    if (messages_max_ == 0)
+      result_.throttled = [limited](MonoTime) { return limited->window().available() > 0; };
+  }
+
+  // A client without a window gets one with its first messages, which cannot exceed it.
+  void ApplyLeaseWindow() {
+    static_assert(proto::kPopMessagesMax <= LeaseWindow::kSizeMin);
+    const MonoTime now = new_delivery_.lease.popped_at = search_.service.env.clock().Monotonic();
+    const auto holder = search_.tracker.lease_holders().Find(
+        {poll_.group, std::string(search_.request.holder().user), poll_.lease_holder});
+    if (holder == nullptr) return;
+    holder->last_pop_at = now;
+    messages_max_ = std::min(messages_max_, holder->window.Available(now));
+    if (messages_max_ == 0)
+      result_.throttled = [holder](MonoTime at) { return holder->window.Available(at) > 0; };
+  }
 
   void SearchTopicAndRetries() {
     const auto options = search_.service.options.Get();

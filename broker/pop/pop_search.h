@@ -3,7 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +17,9 @@
 // A single search of the queues for a pop, peek or notification. Threads: the pop service's executor.
 namespace orbitmq::broker {
 
+// Returns whether the window of a consumer, which was full, has room at this time.
+using PopWindowCheck = std::function<bool(MonoTime now)>;
+
 struct PopSearchResult {
   proto::PopMessageResponseHeader header{};
   BytesChain records{};  // One element per message.
@@ -25,7 +28,7 @@ struct PopSearchResult {
   bool stopped_early = false;       // The search stopped after the filter dropped many messages; more remain.
   std::string limit_reason{};       // If not empty, describes the limit that stopped the search.
   store::Blocked archive = store::Blocked::kNo;  // kDownloading if any download is in progress.
-  std::shared_ptr<PopConsumer> throttled{};      // The consumer, if its window was full.
+  PopWindowCheck throttled{};                    // Null unless the consumer's window was full.
   // For each PopQueue id, a range that includes the offsets that were put in flight.
   std::vector<std::pair<uint64_t, OffsetRun>> delivered{};
 };

@@ -38,6 +38,8 @@ void PopTracker::AdvanceNextOffset(PopQueue& queue, int64_t next) {
 void InFlightMessage::RecordConsumerProgress(OffsetRun offsets, MonoTime now) const {
   if (consumer != nullptr) consumer->RecordProgress({batch, offsets.end - 1});
   if (in_window()) consumer->window().RecordCompleted(offsets.end - offsets.begin, due - now);
+  if (lease.popped_at != kNever)
+    lease.holder->window.RecordCompleted(lease.popped_at, offsets.end - offsets.begin, now);
 }
 
 MonoTime InFlightMessage::invisible_until() const {
@@ -221,6 +223,8 @@ void PopTracker::Insert(PopQueue& queue, const InFlightRun& run) {
 
 void PopTracker::CountForConsumer(const InFlightMessage& message, int64_t change) {
   if (message.in_window()) message.consumer->window().AddHeld(change);
+  if (message.lease.popped_at != kNever)
+    message.lease.holder->window.AddHeld(message.lease.popped_at, change);
   if (message.holder().user.empty()) return;
   const auto user = size_by_user_.try_emplace(message.consumer->user(), 0).first;
   if ((user->second += change) == 0) size_by_user_.erase(user);
@@ -336,11 +340,11 @@ void PopTracker::ReconcileAll() {
 }
 
 bool PopTracker::ReconcileSome() {
+  const MonoTime now = context_.service.env.clock().Monotonic();
   if (reconcile_cursor_ == 0) {
     consumers_.Prune();
-    lease_holders_.Prune();
+    lease_holders_.Prune(now);
   }
-  const MonoTime now = context_.service.env.clock().Monotonic();
   auto next = queues_.lower_bound(reconcile_cursor_);
   for (int i = 0; i < kReconciledQueuesPerStep && next != queues_.end(); ++i) {
     PopQueue& queue = next++->second;

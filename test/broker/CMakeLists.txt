@@ -90,6 +90,7 @@ orbitmq_test(NAME broker_features_test
     timer/timers_test.cc
     pop/pop_redelivery_test.cc
     pop/pop_priority_test.cc
+    pop/lease_window_test.cc
     pop/pop_window_test.cc
     pop/pop_slow_disk_test.cc
   DEPS sim_nodes broker namesrv sim remoting protocol store common)

@@ -280,5 +280,19 @@ TEST_F(GrpcLeaseTest, OrderedConsumerKeepsRejectingAnOversizedMessage_ItBecomesA
   EXPECT_EQ(PullAll("%DLQ%G").size(), 1u);
 }
 
+TEST_F(GrpcLeaseTest, SlowMember_LeavesTheBacklogToAnother_AndGetsMoreAsItFinishes) {
+  SendTo(0, 99);
+  const std::vector<pb::Message> held = here_->Receive(PushReceiveRequest()).messages;
+  ASSERT_EQ(held.size(), 32u);
+  EXPECT_TRUE(there_->Receive(PushReceiveRequest()).messages.empty());
+  const auto rival = NewApp({.metadata = {{"x-mq-client-id", "rival"}}});
+  EXPECT_EQ(rival->Receive(PushReceiveRequest()).messages.size(), 32u);
+  pb::ReceiveMessageRequest waiting = PushReceiveRequest();
+  waiting.long_polling_timeout = pb::DurationOf(20'000);
+  const App::Stream next = here_->Begin("ReceiveMessage", pb::Encode(waiting));
+  for (size_t i = 0; i < 8; ++i) ASSERT_EQ(here_->Ack(held[i]), Code::kOk);
+  EXPECT_EQ(here_->FinishReceive(next).messages.size(), 8u);
+}
+
 }  // namespace
 }  // namespace orbitmq::broker::grpc
