@@ -24,6 +24,7 @@ orbitmq_module(NAME broker
     request_dispatcher.cc
     access/access_control.cc
     access/change_description.cc
+    access/denied_consumers.cc
     access/required_rights.cc
     access/user_connections.cc
     admin/archive_admin.cc

@@ -340,6 +340,12 @@ auto MemberCheckOf(const AccessControl* access) {
   };
 }
 
+auto DenialSearchOf(const AccessControl* access) {
+  return [access](const std::string& group) {
+    return access == nullptr ? std::nullopt : access->FindDeniedConsumer(group);
+  };
+}
+
 }  // namespace
 
 Handlers::Handlers(const Dependencies& p)
@@ -394,7 +400,8 @@ Handlers::Handlers(const Dependencies& p)
       lite_admin({p.options, p.topics, p.groups, p.offsets, p.store, p.services, p.limits, lite_lag,
                   MemberCheckOf(p.access)}),
       offset_admin({p.env, p.options, p.identity, p.topics, p.groups, p.clients, p.offsets, p.store, p.stats,
-                    p.deleted_unread, lite_lag, p.parked_requests, p.replica.deps.worker}),
+                    p.deleted_unread, lite_lag, p.parked_requests, p.replica.deps.worker,
+                    DenialSearchOf(p.access)}),
       broker_admin({p.env,
                     p.options,
                     p.topics,

@@ -12,6 +12,7 @@ orbitmq_module(NAME remoting
     access/change_description.cc
     access/cluster_access.cc
     access/cluster_key.cc
+    access/configured_account.cc
     access/failure_limiter.cc
     access/key_file.cc
     access/member_network.cc

@@ -185,11 +185,14 @@ std::optional<net::Response> AccessControl::Check(const net::RequestKind& kind, 
     }
     if (status.ok()) {
       status = Authorize(kind, command, static_cast<const Sender&>(*principal));
+      if (!status.ok())
+        RecordDeniedConsumer(kind, command, {kind.code, principal->user(), principal->host()}, status);
     } else {
-      status =
-          Deny({kind.code, authenticator_.ClaimedUser(net::Authenticator::ClaimOf(request)),
-                peer.remote_host(), peer.exempt_from_tls() ? Origin::kClaimedWithoutTls : Origin::kClaimed},
-               nullptr, std::string(status.text()));
+      const Origin origin{kind.code, authenticator_.ClaimedUser(net::Authenticator::ClaimOf(request)),
+                          peer.remote_host(),
+                          peer.exempt_from_tls() ? Origin::kClaimedWithoutTls : Origin::kClaimed};
+      status = Deny(origin, nullptr, std::string(status.text()));
+      if (!status.ok()) RecordDeniedConsumer(kind, command, origin, status);
     }
   } else {
     principal = nullptr;
@@ -213,8 +216,10 @@ Result<net::PrincipalRef> AccessControl::AuthenticateCall(const net::Authenticat
   if (!user.ok()) {
     const Status denied = Deny({code, authenticator_.ClaimedUser(claim), host, Origin::kClaimed}, nullptr,
                                std::string(user.status().text()));
-    if (!denied.ok()) return denied;
-    return net::PrincipalRef();
+    if (denied.ok()) return net::PrincipalRef();
+    // The request has not been read yet, so only the user can lead to a group.
+    denied_consumers_.Record("", authenticator_.ClaimedUser(claim), host.IpText(), denied.text());
+    return denied;
   }
   if (previous != nullptr && static_cast<const Sender&>(*previous).entry() == *user) return previous;
   return net::PrincipalRef(std::make_shared<const Sender>(*this, *std::move(user), host));
@@ -229,7 +234,43 @@ Status AccessControl::AuthorizeCall(const net::Principal& caller, const net::Req
   view.code = request.code;
   view.ext = fields;
   view.body = body.view();
-  return Authorize(kind, view, static_cast<const Sender&>(caller));
+  const Status status = Authorize(kind, view, static_cast<const Sender&>(caller));
+  // A consumer asks for the route of its topic before it names its group.
+  if (!status.ok() && (kind.accepted_actions() & net::SetOf(net::Action::kSub)) != 0)
+    denied_consumers_.Record(view.Ext("group").value_or(""), caller.user(), caller.host().IpText(),
+                             status.text());
+  return status;
+}
+
+void AccessControl::RecordDeniedConsumer(const net::RequestKind& kind, const proto::CommandView& request,
+                                         const Origin& origin, const Status& denial) const {
+  using Code = proto::RequestCode;
+  constexpr int32_t kConsumerCodes[] = {Code::kHeartBeat,       Code::kGetConsumerListByGroup,
+                                        Code::kQueryAssignment, Code::kPullMessage,
+                                        Code::kLitePullMessage, Code::kPopMessage,
+                                        Code::kPopLiteMessage};
+  if (std::ranges::count(kConsumerCodes, kind.code) == 0) return;
+  net::Subjects subjects;
+  // The body of a stranger's request is never decoded.
+  if (origin.identity == Origin::kVerified) {
+    if (auto named = net::SubjectsOf(kind, request); named.ok()) subjects = *std::move(named);
+  } else if (const auto group = request.Ext("consumerGroup")) {
+    subjects.groups.emplace(*group);
+  }
+  for (const std::string& group : subjects.groups)
+    denied_consumers_.Record(group, origin.user, origin.host.IpText(), denial.text());
+}
+
+std::optional<std::string> AccessControl::FindDeniedConsumer(const std::string& group) const {
+  // An entry for all groups says nothing about this one.
+  const auto belongs = [this, &group](const std::string& name) {
+    const UserRef user = users_.Find(name);
+    if (user == nullptr) return false;
+    const net::AclEntry* entry =
+        user->acl.Decide({net::ResourceType::kGroup, group}, net::SetOf(net::Action::kSub), HostAddress());
+    return entry != nullptr && entry->allow && !entry->resource.name.empty();
+  };
+  return denied_consumers_.Find(group, belongs);
 }
 
 bool AccessControl::Permits(const net::Principal* sender, const proto::RightsQuestion& question) const {

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/access/denied_consumers.h"
 #include "broker/access/required_rights.h"
 #include "broker/access/user_connections.h"
 #include "broker/config/broker_options.h"
@@ -60,6 +61,9 @@ class AccessControl final {
   // nothing. The broker must serve the question's code.
   bool Permits(const net::Principal* sender, const proto::RightsQuestion& question) const;
 
+  // Describes a recent denial of a client that is probably a consumer of `group`.
+  std::optional<std::string> FindDeniedConsumer(const std::string& group) const;
+
   // Call once per second.
   void CloseOverdueConnections();
   void PeerClosed(const net::Peer& peer) { connections_.Remove(peer.id()); }
@@ -81,6 +85,8 @@ class AccessControl final {
   Result<UserRef> VerifySender(const net::Authenticator::Claim& claim, const net::Principal* previous);
   Status Authorize(const net::RequestKind& kind, const proto::CommandView& request,
                    const Sender& sender) const;
+  void RecordDeniedConsumer(const net::RequestKind& kind, const proto::CommandView& request,
+                            const Origin& origin, const Status& denial) const;
   // Audits a denial. Returns kPermissionDenied with `text`, or OK in dry-run mode.
   Status Deny(const Origin& origin, const Right* missing, std::string text) const;
 
@@ -93,6 +99,7 @@ class AccessControl final {
   const std::unique_ptr<net::AuditLog> audit_;
   net::Authenticator authenticator_;
   UserConnections connections_;
+  mutable DeniedConsumers denied_consumers_{env_.clock()};
 };
 
 }  // namespace orbitmq::broker

@@ -43,8 +43,9 @@ class OffsetAdmin final {
     LiteLag& lite_lag;
     ParkedRequests& parked_requests;
     Executor& admin_executor;
+    std::function<std::optional<std::string>(const std::string& group)> find_denied_consumer;
   };
-  explicit OffsetAdmin(Dependencies deps) : deps_(deps) {}
+  explicit OffsetAdmin(Dependencies deps) : deps_(std::move(deps)) {}
 
   void AllConsumerOffsets(net::ServerRequest request);
   void ConsumeStats(net::ServerRequest request);

@@ -6,6 +6,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "remoting/access/configured_account.h"
 #include "remoting/access/limits.h"
 #include "remoting/protocol/bodies/security/stored_users.h"
 
@@ -35,7 +36,7 @@ UserTable::UserTable(Dependencies deps)
   for (const auto& user : {access.initial_user, access.inner_credentials}) {
     if (user) configured_[user->access_key].user = net::SuperUserOf(*user);
   }
-  if (access.recovery_user) recovery_ = net::SuperUserOf(*access.recovery_user);
+  recovery_account_ = access.recovery_user;
 }
 
 Result<std::unique_ptr<UserTable>> UserTable::Load(Dependencies deps) {
@@ -48,8 +49,17 @@ Result<std::unique_ptr<UserTable>> UserTable::Load(Dependencies deps) {
   return table;
 }
 
+// A rotation of the cluster key can change its password. Callers compare pointers to detect a change.
+UserRef UserTable::RecoveryUserLocked() const {
+  User current = net::RecoveryUserOf(*recovery_account_, *key());
+  if (recovery_ == nullptr || recovery_->password != current.password ||
+      recovery_->previous_password != current.previous_password)
+    recovery_ = std::make_shared<const User>(std::move(current));
+  return recovery_;
+}
+
 UserRef UserTable::FindLocked(std::string_view name) const {
-  if (IsRecoveryUser(name)) return recovery_;
+  if (IsRecoveryUser(name)) return RecoveryUserLocked();
   if (LacksCopy() || withheld()) return nullptr;
   if (const auto found = stored_.find(name); found != stored_.end()) return found->second.user;
   if (!local() && origin_.copied) return nullptr;

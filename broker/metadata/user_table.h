@@ -48,7 +48,9 @@ class UserTable final : public SharedTable {
   bool IsConfigured(std::string_view name) const {
     return IsRecoveryUser(name) || configured_.contains(name);
   }
-  bool IsRecoveryUser(std::string_view name) const { return recovery_ != nullptr && recovery_->name == name; }
+  bool IsRecoveryUser(std::string_view name) const {
+    return recovery_account_ && recovery_account_->access_key == name;
+  }
 
   // The change that creates or replaces a user. kResourceExhausted: the user's ACL or the whole table would
   // be too large.
@@ -75,12 +77,14 @@ class UserTable final : public SharedTable {
   Result<bool> Install(std::string_view snapshot) override;
   Status ApplyRecord(std::string_view operation, std::string_view body) override;
   Result<bool> Replace(Entries entries, const Source& source);
+  UserRef RecoveryUserLocked() const ORBITMQ_REQUIRES(mutex_);
   UserRef FindLocked(std::string_view name) const ORBITMQ_REQUIRES(mutex_);
 
   Dependencies deps_;
   // These two are constant after construction.
   Entries configured_;
-  UserRef recovery_;
+  std::optional<proto::SessionCredentials> recovery_account_;
+  mutable UserRef recovery_ ORBITMQ_GUARDED_BY(mutex_);
   UniqueFunction<void(const std::string& name)> on_revoked_ = [](const std::string&) {};
   Entries stored_ ORBITMQ_GUARDED_BY(mutex_);
   PersistedFile file_;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/base/strings.h"
+#include "remoting/access/configured_account.h"
 #include "remoting/access/secrets_report.h"
 #include "remoting/access/security_warnings.h"
 #include "remoting/protocol/codes.h"
@@ -56,36 +57,31 @@ Status InvalidAccessOption(std::string_view key, std::string_view problem) {
   return {StatusCode::kInvalidArgument, StrCat(key, ": ", problem)};
 }
 
-bool AreUsableCredentials(const proto::SessionCredentials& user) {
-  return !IsBlank(user.access_key) && !IsBlank(user.secret_key) && user.access_key != kServerAccessKey;
-}
-
-// The errors omit the parser's text, which could quote the password.
-Status ParseConfiguredUser(std::string_view key, std::string_view json,
+// Until the cluster key is loaded, an encrypted password remains empty.
+Status ParseConfiguredUser(const AccountOption& option, std::string_view json, const AccessOptions& options,
                            std::optional<proto::SessionCredentials>& parsed) {
   if (json.empty()) return {};
-  const auto user = proto::DecodeBody<proto::UserInfo>(json);
-  if (user.ok()) parsed = {user->username, user->password.value_or("")};
-  if (user.ok() && AreUsableCredentials(*parsed)) return {};
-  return InvalidAccessOption(key, R"(expected {"username":"...","password":"..."})");
+  const auto account = ConfiguredAccount::Parse(option, json);
+  if (!account.ok()) return account.status();
+  if (account->plain_password.empty() && !options.cluster_key && options.cluster_key_file.empty())
+    return InvalidAccessOption(option.key, "needs clusterKeyFile, or a password in plain text");
+  const auto password = options.cluster_key ? account->Reveal(*options.cluster_key) : account->plain_password;
+  if (!password.ok()) return InvalidAccessOption(option.key, password.status().text());
+  parsed = {account->name, *password};
+  return {};
 }
 
 Status ParseConfiguredUsers(AccessOptions& options) {
   for (const Status& status :
-       {ParseConfiguredUser("initAuthenticationUser", options.initial_user_json, options.initial_user),
-        ParseConfiguredUser("recoveryUser", options.recovery_user_json, options.recovery_user)}) {
+       {ParseConfiguredUser(kInitialUserOption, options.initial_user_json, options, options.initial_user),
+        ParseConfiguredUser(kRecoveryUserOption, options.recovery_user_json, options, options.recovery_user),
+        ParseConfiguredUser(kInnerCredentialsOption, options.inner_credentials_json, options,
+                            options.inner_credentials)}) {
     if (!status.ok()) return status;
-  }
-  if (!options.inner_credentials_json.empty()) {
-    const auto inner = proto::DecodeBody<proto::SessionCredentials>(options.inner_credentials_json);
-    if (!inner.ok() || !AreUsableCredentials(*inner)) {
-      return InvalidAccessOption("innerClientAuthenticationCredentials",
-                                 R"(expected {"accessKey":"...","secretKey":"..."})");
-    }
-    options.inner_credentials = *inner;
   }
   if (options.initial_user && options.inner_credentials &&
       options.initial_user->access_key == options.inner_credentials->access_key &&
+      !options.initial_user->secret_key.empty() && !options.inner_credentials->secret_key.empty() &&
       options.initial_user->secret_key != options.inner_credentials->secret_key) {
     return InvalidAccessOption("innerClientAuthenticationCredentials",
                                "names the same user as initAuthenticationUser, but has another password");
@@ -213,14 +209,16 @@ std::vector<OptionOf<AccessOptions>> UserOptions() {
           "File with at least 32 random characters, the same on all servers. The key encrypts the users' "
           "passwords and authenticates the servers to each other. The file is reloaded when it changes."),
       SecretOption<&A::initial_user_json>(
-          "initAuthenticationUser",
-          R"(The first super user, as {"username":"...","password":"..."}. A stored user overrides it. )"
+          kInitialUserOption.key,
+          R"(The first super user, as {"username":"...","password":"..."}, or with the encryptedPassword )"
+          "that mqadmin initSecurity writes. A stored user overrides it. "
           "With controllers, it counts only when the cluster first starts with a cluster key."),
       SecretOption<&A::recovery_user_json>(
-          "recoveryUser",
-          R"(A super user for emergencies, as {"username":"...","password":"..."}, that is never stored.)"),
+          kRecoveryUserOption.key,
+          R"(A super user for emergencies, as {"username":"...","password":"..."}, that is never stored. )"
+          R"(With "passwordFromClusterKey":true instead, its password is derived from the cluster key.)"),
       SecretOption<&A::inner_credentials_json>(
-          "innerClientAuthenticationCredentials",
+          kInnerCredentialsOption.key,
           R"(A super user, as {"accessKey":"...","secretKey":"..."}, that signs this server's own requests )"
           "in addition to the cluster key. Needed only in a cluster with Apache's brokers."),
       TextOption<&A::authentication_whitelist>(

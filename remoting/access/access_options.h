@@ -58,7 +58,7 @@ struct AccessOptions {
   // The parsed forms of the options above, set by ResolveAccessOptions.
   std::optional<ClusterKey> cluster_key{};  // Without it, the broker has no users.
   std::optional<proto::SessionCredentials> initial_user{};
-  std::optional<proto::SessionCredentials> recovery_user{};
+  std::optional<proto::SessionCredentials> recovery_user{};  // See RecoveryUserOf for its password.
   std::optional<proto::SessionCredentials> inner_credentials{};
   std::set<int32_t> unauthenticated_codes{};
   std::set<int32_t> unauthorized_codes{};

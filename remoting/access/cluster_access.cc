@@ -9,6 +9,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/access/configured_account.h"
 #include "remoting/access/security_warnings.h"
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/request_signature.h"
@@ -186,7 +187,9 @@ Status ClusterAccess::Admit(const TargetOf& target_of, const RequestKind& kind, 
 ClusterAccess::Accounts ClusterAccess::FindAccounts(std::string_view name) const {
   UserRef configured = ConfiguredUser(options_.initial_user, name);
   if (configured == nullptr) configured = ConfiguredUser(options_.inner_credentials, name);
-  Accounts accounts{.unrestricted = ConfiguredUser(options_.recovery_user, name)};
+  Accounts accounts;
+  if (const auto& recovery = options_.recovery_user; recovery && recovery->access_key == name)
+    accounts.unrestricted = std::make_shared<const User>(RecoveryUserOf(*recovery, options_.cluster_key));
   const auto view = shared_ == nullptr ? nullptr : shared_->view();
   if (configured != nullptr && view == nullptr) accounts.unrestricted = configured;
   if (view == nullptr) return accounts;

@@ -23,6 +23,7 @@ namespace orbitmq::net {
 namespace {
 
 constexpr size_t kKeyFingerprintDigits = 16;
+constexpr size_t kRecoveryPasswordBytes = 16;
 constexpr int kSivTagBytes = 16;
 
 const unsigned char* InputBytes(std::string_view text) {
@@ -215,6 +216,14 @@ Result<std::string> ClusterKey::Decrypt(std::string_view ciphertext) const {
       StatusCode::kPermissionDenied,
       "the data was encrypted with another cluster key, or has been modified; if it is older than a "
       "rotation, add the line 'retired OLD_KEY' to the key file");
+}
+
+std::vector<std::string> ClusterKey::RecoveryPasswords() const {
+  const auto ring = state_->ring.Get();
+  std::vector<std::string> passwords;
+  for (const DerivedKey& key : ring->authenticating())
+    passwords.push_back(AsciiLower(ToHex(DeriveKey("recovery", key.text).substr(0, kRecoveryPasswordBytes))));
+  return passwords;
 }
 
 }  // namespace orbitmq::net

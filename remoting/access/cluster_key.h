@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/env/file_system.h"
 #include "orbitmq/result.h"
@@ -53,6 +54,9 @@ class ClusterKey final {
   std::string Encrypt(std::string_view plaintext) const;
   // kPermissionDenied if `ciphertext` was encrypted with an unknown key or has been modified.
   Result<std::string> Decrypt(std::string_view ciphertext) const;
+
+  // The derived password of the recovery account for the primary key, and then for each accepted one.
+  std::vector<std::string> RecoveryPasswords() const;
 
  private:
   struct State;

@@ -280,5 +280,30 @@ TEST_F(GrpcAccessTest, DryRun_AllowsAndAudits) {
   EXPECT_FALSE(AuditLines("would deny").empty());
 }
 
+TEST_F(GrpcAccessTest, DeniedConsumer_IsReportedWithItsGroup_ForFiveMinutes) {
+  StartWithTopic(WithGrpc(Secured()));
+  const auto denial_of = [this](const std::string& group) {
+    proto::GetConsumeStatsRequestHeader header;
+    header.consumer_group = group;
+    return BodyOf<proto::ConsumeStats>(
+               caller_->Call(proto::MakeRequest(RequestCode::kGetConsumeStats, header)))
+        .denied_consumer.value_or("");
+  };
+  NewUser("alice", {Allow("Topic:T", "Sub")});
+  AppOf("alice")->Call("Heartbeat", pb::HeartbeatRequest{Named("G")});
+  EXPECT_TRUE(denial_of("G").starts_with("user alice at ")) << denial_of("G");
+  // A call with a wrong password is not read, so the user's rights must lead to the group.
+  NewUser("bob", {Allow("Group:H", "Sub")});
+  NewUser("carol", {Allow("Group:*", "Sub")});
+  for (const char* user : {"bob", "carol", "unknown"}) {
+    const auto app = NewApp({.metadata = SignedMetadata(user, "wrong")});
+    app->Finish(app->Begin("QueryRoute", Encode(pb::QueryRouteRequest{Named("T")})));
+  }
+  EXPECT_TRUE(denial_of("H").starts_with("user bob at ")) << denial_of("H");
+  EXPECT_EQ(denial_of("I"), "");
+  Run(seconds(301));
+  EXPECT_EQ(denial_of("G") + denial_of("H"), "");
+}
+
 }  // namespace
 }  // namespace orbitmq::broker::grpc

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "remoting/access/cluster_key.h"
+#include "remoting/access/configured_account.h"
 #include "remoting/rpc/request_signature.h"
 
 namespace orbitmq::net {
@@ -90,6 +91,39 @@ TEST(KeyFileTest, Parse_InvalidFile_FailsWithoutQuotingIt) {
     EXPECT_EQ(status.code(), StatusCode::kInvalidArgument) << text;
     EXPECT_EQ(status.text().find("aaaa"), std::string::npos);
   }
+}
+
+TEST(ConfiguredAccountTest, EncryptedPassword_NeedsItsKey_WhichMayBeRetired) {
+  for (const AccountOption& option : {kInitialUserOption, kInnerCredentialsOption}) {
+    const std::string value = RenderAccount(option, {"admin", "s3cret"}, ClusterKey("old"));
+    EXPECT_EQ(value.find("s3cret"), std::string::npos);
+    const ConfiguredAccount account = ConfiguredAccount::Parse(option, value).value();
+    EXPECT_EQ(account.name, "admin");
+    EXPECT_EQ(account.Reveal(ClusterKey(KeyRoles{"new", {}, {"old"}})).value(), "s3cret");
+    EXPECT_FALSE(account.Reveal(ClusterKey("new")).ok());
+  }
+}
+
+TEST(ConfiguredAccountTest, Parse_NeedsExactlyOnePassword_AndDerivesOnlyThatOfTheRecoveryAccount) {
+  constexpr char kDerived[] = R"({"username":"a","passwordFromClusterKey":true})";
+  EXPECT_TRUE(ConfiguredAccount::Parse(kRecoveryUserOption, kDerived).ok());
+  EXPECT_FALSE(ConfiguredAccount::Parse(kInitialUserOption, kDerived).ok());
+  for (const char* json : {R"({"username":"a"})", R"({"username":"a","encryptedPassword":"not hex"})",
+                           R"({"username":"a","password":"b","passwordFromClusterKey":true})",
+                           R"({"username":"a","password":"b","encryptedPassword":"00"})"})
+    EXPECT_FALSE(ConfiguredAccount::Parse(kRecoveryUserOption, json).ok()) << json;
+}
+
+TEST(ConfiguredAccountTest, DerivedPassword_FollowsARotation) {
+  const auto user_with = [](const KeyRoles& keys) {
+    return RecoveryUserOf({"recovery", ""}, ClusterKey(keys));
+  };
+  const std::string before = user_with({"old"}).password;
+  const std::string after = user_with({"new"}).password;
+  EXPECT_NE(before, after);
+  EXPECT_EQ(user_with({"old", {"new"}}).previous_password, after);
+  EXPECT_EQ(user_with({"new", {"old"}}).previous_password, before);
+  EXPECT_EQ(user_with({"new", {}, {"old"}}).previous_password, "");
 }
 
 }  // namespace

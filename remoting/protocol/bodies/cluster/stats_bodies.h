@@ -52,11 +52,14 @@ struct ConsumeStats {
   // OrbitMQ extension: the number of messages deleted, since the broker started, before the group committed
   // them. Absent if zero.
   std::optional<int64_t> deleted_unread{};
+  // OrbitMQ extension: describes a consumer that access control has denied in the last five minutes, if any.
+  std::optional<std::string> denied_consumer{};
   std::map<MessageQueue, OffsetWrapper> offset_table{};
   // OrbitMQ extension: the topics that the group has popped in the last 30 seconds. Absent if there are none.
   std::optional<std::set<std::string>> popped_topics{};
   ORBITMQ_FIELDS(ConsumeStats, ORBITMQ_OPTIONAL(consume_tps), ORBITMQ_OPTIONAL(deleted_unread),
-                 ORBITMQ_OPTIONAL(offset_table), ORBITMQ_OPTIONAL(popped_topics))
+                 ORBITMQ_OPTIONAL(denied_consumer), ORBITMQ_OPTIONAL(offset_table),
+                 ORBITMQ_OPTIONAL(popped_topics))
 };
 
 // The response to GET_BROKER_CONSUME_STATS (317).

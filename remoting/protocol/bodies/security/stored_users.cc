@@ -8,6 +8,6 @@ namespace orbitmq::proto {
 ORBITMQ_BODY_CODEC(StoredUser)
 ORBITMQ_BODY_CODEC(StoredUsers)
 ORBITMQ_BODY_CODEC(EncryptedUsers)
-ORBITMQ_BODY_CODEC(SessionCredentials)
+ORBITMQ_BODY_CODEC(AccountMembers)
 
 }  // namespace orbitmq::proto

@@ -52,11 +52,22 @@ struct EncryptedUsers {
                  ORBITMQ_REQUIRED(format))
 };
 
-// The values of initAuthenticationUser (UserInfo has its members) and innerClientAuthenticationCredentials.
+// The members of initAuthenticationUser, recoveryUser and innerClientAuthenticationCredentials.
+struct AccountMembers {
+  std::optional<std::string> access_key{};
+  std::optional<std::string> username{};
+  std::optional<std::string> encrypted_password{};
+  std::optional<std::string> password{};
+  std::optional<bool> password_from_cluster_key{};
+  std::optional<std::string> secret_key{};
+  ORBITMQ_FIELDS(AccountMembers, ORBITMQ_OPTIONAL(access_key), ORBITMQ_OPTIONAL(username),
+                 ORBITMQ_OPTIONAL(encrypted_password), ORBITMQ_OPTIONAL(password),
+                 ORBITMQ_OPTIONAL(password_from_cluster_key), ORBITMQ_OPTIONAL(secret_key))
+};
+
 struct SessionCredentials {
   std::string access_key{};
   std::string secret_key{};
-  ORBITMQ_FIELDS(SessionCredentials, ORBITMQ_OPTIONAL(access_key), ORBITMQ_OPTIONAL(secret_key))
 };
 
 }  // namespace orbitmq::proto
