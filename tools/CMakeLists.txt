@@ -43,6 +43,7 @@ orbitmq_module(NAME admin COLD
     admin/actions/extend_topics.cc
     admin/actions/group_change.cc
     admin/actions/import_metadata.cc
+    admin/actions/master_balance.cc
     admin/actions/move_timers.cc
     admin/actions/offset_reset.cc
     admin/actions/order_conf.cc
@@ -101,6 +102,7 @@ orbitmq_module(NAME admin COLD
     admin/query/messages/pending_timers.cc
     admin/query/messages/queue_reading.cc
     admin/query/security/access_queries.cc
+    admin/query/security/quota_queries.cc
     admin/query/security/user_access.cc
     admin/query/topics/inventory.cc
     admin/query/topics/topic_retention.cc
@@ -117,8 +119,9 @@ add_subdirectory(console)
 
 # The files that initCluster writes out.
 set(_setup_files cluster/all-brokers.conf cluster/all-namesrvs.conf cluster/backup.sh cluster/deploy.sh
-  cluster/drop-in.conf cluster/install.sh cluster/orbitmq-backup@.service cluster/orbitmq-backup@.timer
-  cluster/restore.sh monitoring/alerts.yaml)
+  cluster/drop-in.conf cluster/install.sh cluster/lib/common.sh cluster/lib/install-release.sh
+  cluster/orbitmq-backup@.service cluster/orbitmq-backup@.timer cluster/orbitmq-console.service
+  cluster/restart.sh cluster/restore.sh cluster/rotate.sh cluster/unit-state.sh monitoring/alerts.yaml)
 list(TRANSFORM _setup_files PREPEND "${PROJECT_SOURCE_DIR}/distribution/")
 list(TRANSFORM _setup_files REPLACE "^.*/([^/]+)$" "\\1=\\0" OUTPUT_VARIABLE _embedded)
 set(_script "${PROJECT_SOURCE_DIR}/cmake/embed_files.py")
@@ -179,6 +182,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/replication/ha.cc
     mqadmin/replication/switch_master.cc
     mqadmin/security/access_explanation.cc
+    mqadmin/security/account_options.cc
     mqadmin/security/acl.cc
     mqadmin/security/certificates.cc
     mqadmin/security/explain_access.cc

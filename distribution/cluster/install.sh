@@ -13,11 +13,9 @@ fail() {
   exit 1
 }
 
-# put FILE DIRECTORY MODE: sets `changed`. A running server never sees a partial or unreadable file.
+# put FILE DIRECTORY MODE: a running server never sees a partial or unreadable file.
 put() {
-  changed=true
   if cmp -s "$1" "$2/$1"; then
-    changed=false
     chown root:orbitmq "$2/$1"
     chmod "$3" "$2/$1"
     return
@@ -26,12 +24,6 @@ put() {
   sync "$2/$1.new"
   mv -f "$2/$1.new" "$2/$1"
   echo "installed $2/$1"
-}
-
-# started_before UNIT FILE
-started_before() {
-  started=$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp "$1")
-  [ "$(date -d "$started" +%s)" -lt "$(date -r "$2" +%s)" ]
 }
 
 # certificates FILE: prints each certificate on one line.
@@ -72,6 +64,8 @@ for file in *.conf; do
   "$program" --strict -p -c "$file" >/dev/null ||
     fail "nothing was installed; correct the option, and run mqadmin initCluster again"
 done
+[ ! -f orbitmq-console.service ] || command -v mqadmin >/dev/null ||
+  fail "the console needs mqadmin; install the package orbitmq-tools"
 scheduled=
 if [ -f backup.env ]; then
   for program in mqadmin mqstore; do
@@ -87,24 +81,32 @@ fi
 
 put ca.pem /etc/orbitmq 644
 for file in cluster.key server.key server.pem; do put "$file" /etc/orbitmq 640; done
-set --
+units=
 for file in *.conf; do
   unit=orbitmq-broker@${file%.conf}
   [ "$file" != namesrv.conf ] || unit=orbitmq-namesrv
   put "$unit.service.d/cluster.conf" /etc/systemd/system 644
-  unit_changed=$changed
   put "$file" /etc/orbitmq 640
-  if systemctl -q is-active "$unit" &&
-    { "$unit_changed" || "$changed" || started_before "$unit" "/etc/orbitmq/$file"; }; then
-    echo "$unit needs a restart to use its new configuration"
-  fi
+  units="$units $unit"
+done
+if [ -f orbitmq-console.service ]; then
+  for file in ca.pem console.key console.pem; do put "$file" /etc/orbitmq/console 640; done
+  put orbitmq-console.service /etc/systemd/system 644
+  units="$units orbitmq-console"
+fi
+systemctl daemon-reload
+set --
+for unit in $units; do
   if ! systemctl -q is-enabled "$unit"; then
     set -- "$@" "$unit"
-  elif ! systemctl -q is-active "$unit"; then
-    echo "$unit is not running; start it when its maintenance is over, or see: journalctl -u $unit"
+    continue
   fi
+  case $(sh unit-state.sh "$unit") in
+    current) ;;
+    outdated) echo "$unit needs a restart; restart.sh does that safely" ;;
+    *) echo "$unit is not running; start it when its maintenance is over, or see: journalctl -u $unit" ;;
+  esac
 done
-systemctl daemon-reload
 if [ $# -gt 0 ]; then
   echo "starting $*"
   systemctl start "$@"

@@ -19,6 +19,7 @@ import zlib
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 import lite_api_cases
+import search_api_cases
 from api_client import OPERATIONS, Api, documented_parameters, path_of, succeeded
 from harness import Sandbox, eventually, run_in_order, until, wire
 from standalone import BIN, JSON, ROOT_USER, Standalone, first_item, message_path, url_of
@@ -566,6 +567,7 @@ CASES = (
     commands_survive_a_shell_and_send_the_same_message,
     every_query_and_preview_works_under_traffic,
     *lite_api_cases.CASES,
+    *search_api_cases.CASES,
     timer_leads_only_to_its_own_message,
     jobs_report_outcomes_and_can_be_stopped,
     hand_over_works_without_controllers,

@@ -29,6 +29,7 @@ from harness.cluster import Group
 SETTINGS = ("traceTopicEnable=true", "transactionCheckMax=100000", *lite.SETTINGS.split(","))
 ATTACK = "<img src=x onerror=window.hacked=1><script>window.hacked=1</script>"
 HEART_BEAT = 34
+ESSENTIAL_PAGES = ("topics", "messages", "groups", "group", "dead-letters", "brokers", "search")
 
 
 class Site:
@@ -104,6 +105,10 @@ class Site:
 
         def fits():
             assert browser.run("return document.documentElement.scrollWidth") <= 390, f"{name} is too wide"
+            hidden = browser.run("return [...document.querySelectorAll('th')].filter((th) => "
+                                 "!th.offsetWidth || th.getBoundingClientRect().right > 390)"
+                                 ".map((th) => th.textContent)")
+            assert name not in ESSENTIAL_PAGES or not {"Lag", "State", "Body"} & set(hidden), (name, hidden)
 
         eventually(fits)
         if self.screenshots:
@@ -441,7 +446,7 @@ def every_page_is_accessible_and_fits_a_phone(site):
         time.sleep(120)  # Lets the charts fill, and the slow group fall behind.
     pages = {
         "overview": ("/", "Leader", "epoch 1", "In sync", "Shared limits"),
-        "topics": ("/topics", "payments"),
+        "topics": ("/topics", "payments", "DefaultCluster", "Lag"),
         "topic": ("/topics/orders", "analytics", "Recent producers", "Size", "iB"),
         "messages": ("/topics/orders/messages", "currency"),
         "groups": ("/groups?sort=lag&order=desc", "analytics"),
@@ -453,12 +458,13 @@ def every_page_is_accessible_and_fits_a_phone(site):
         "timers": ("/timers/reminders", "cart-"),
         "transactions": ("/transactions", "checkout"),
         "brokers": ("/brokers", "Master", "Slave"),
-        "broker": (f"/brokers/{master}", "Healthy", "Replicas of broker-a"),
+        "broker": (f"/brokers/{master}", "Healthy", "Replicas of broker-a", "OrbitMQ release"),
         "configuration": (f"/brokers/{master}/configuration?changed=true", "Changed", "Hand over"),
         "connections": (f"/brokers/{master}/connections", "Producer", "billing"),
         "users": ("/security", "Super user"),
         "acls": ("/security/acls", "Topic:orders"),
         "audit": ("/security/audit", "root"),
+        "body-search": ("/topics/orders/messages?body=NO-SUCH-TEXT", "Nothing matches"),
         "not-found": ("/nowhere", "leads nowhere"),
         "search": ("/search?topic=orders&q=order-90", "currency"),
     }
@@ -469,6 +475,8 @@ def every_page_is_accessible_and_fits_a_phone(site):
     browser.click("", "order-90")
     browser.expect("Dead letter", "Consumed by billing", "Failed in shipping")
     site.inspect("message")
+    names = browser.run("return [...document.querySelectorAll('dt code')].map((name) => name.textContent)")
+    assert names.index("KEYS") < names.index("CLUSTER") < names.index("UNIQ_KEY"), names
     browser.click("Edit and send")
     browser.expect("Delay in seconds")
     site.inspect("send-form")

@@ -22,7 +22,7 @@ def follow_remedy(browser, text, selector=".links a"):
 def lagging_group_is_named_and_its_remedy_opens_the_action(site):
     browser = site.browser
     browser.open("/groups?sort=lagAgeMs&order=desc")
-    for group, state in (("archive", "Offline"), ("billing", "Healthy")):
+    for group, state in (("archive", "Offline"), ("billing", "Healthy"), ("shipping", "Failing")):
         eventually(lambda group=group, state=state: browser.find(".badge", state, group))
     assert browser.find("td:last-child", "", "archive").text.endswith((" s", " min"))
     site.expect(r"group archive: lag is \d+ messages and growing", "doctor")

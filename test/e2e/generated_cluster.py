@@ -71,11 +71,11 @@ class Workstation:
         self.files = self.home / "cluster"
         self.variables = {}
 
-    def run(self, *command, code=0):
+    def run(self, *command, code=0, timeout=5 * TIMEOUT):
         """Returns the standard output, or the standard error of an expected failure."""
         path = f"{self.home}/bin:{BIN}:{os.environ['PATH']}"
         result = subprocess.run(list(map(str, command)), capture_output=True, text=True, check=False,
-                                timeout=5 * TIMEOUT, stdin=subprocess.DEVNULL, cwd=self.home,
+                                timeout=timeout, stdin=subprocess.DEVNULL, cwd=self.home,
                                 env={"PATH": path, "HOME": self.home, **self.variables})
         assert result.returncode == code, result
         return result.stderr if code else result.stdout
@@ -99,6 +99,19 @@ class Workstation:
     def edit(self, name, old, new):
         (self.files / name).write_text((self.files / name).read_text().replace(old, new))
 
+    def password(self, account):
+        return (self.files / f"{account}.credentials").read_text().split("=")[-1].strip()
+
+    def accepts(self, address, user, password):
+        result = subprocess.run([BIN / "mqadmin", "limits", "-b", address, "--tls-ca", self.files / "ca.pem"],
+                                env={"ORBITMQ_ACCESS_KEY": user, "ORBITMQ_SECRET_KEY": password,
+                                     "NAMESRV_ADDR": address}, capture_output=True, check=False)
+        assert result.returncode in (0, 4), result
+        return result.returncode == 0
+
+    def masters(self):
+        return re.findall(r"MasterAddr\s+([^:]+)", self.mqadmin("getSyncStateSet"))
+
     def targets(self):
         return re.findall(r'- "(.*)"', (self.files / "prometheus/prometheus.yml").read_text())
 
@@ -118,6 +131,8 @@ class Workstation:
                 output = eventually(lambda: self.mqadmin("rotateSecrets", "--dir", self.files, secret),
                                     interval=0.5)
                 assert f"Step: {step}" in output, output
+                exposed = step == "finish" and secret == "--cluster-key"
+                assert output.endswith("did not create:\n  admin\n") == exposed, output
             assert self.init() == []
             deploy()
 
@@ -135,6 +150,16 @@ def each_host_gets_only_its_own_secrets(sandbox):
     verify = ("openssl", "verify", "-CAfile", "cluster/ca.pem", "-verify_hostname", "mq1.example.com")
     admin.run(*verify, "cluster/hosts/mq1.example.com/server.pem")
     admin.run(*verify, "cluster/hosts/10.0.0.2/server.pem", code=2)
+    admin.init("--shared-name", "MQ.example.com", "--console", "10.0.0.2")
+    for name in ("mq1.example.com/server", "10.0.0.2/server", "10.0.0.2/console"):
+        admin.run(*verify[:-1], "mq.example.com", f"cluster/hosts/{name}.pem")
+    admin.run(*verify, "cluster/hosts/mq1.example.com/server.pem")
+    # This is also true of a password that the operator writes into an option.
+    admin.edit("all-brokers.conf", "flushDiskType",
+               'innerClientAuthenticationCredentials={"accessKey":"a","secretKey":"hunter2"}\nflushDiskType')
+    admin.init()
+    on_hosts = "".join(text for name, text in admin.contents().items() if name.startswith("hosts/"))
+    assert not any(secret in on_hosts for secret in ("hunter2", *map(admin.password, ("admin", "recovery"))))
     options = admin.run("mqbroker", "--strict", "-p", "-c", "cluster/hosts/fd00::3/broker-a.conf").split()
     assert {"flushDiskType=SYNC_FLUSH", "minInSyncReplicas=2", "allAckInSyncStateSet=true",
             "cleanFileForciblyEnable=false", "tls.server.mode=enforcing", "authorizationEnabled=true",
@@ -172,6 +197,9 @@ def mistakes_change_nothing(sandbox):
     admin.init("--host", "a,b,c,d", "--groups", 2)
     admin.expect_rejection("already has 2", "--groups", 1)
     admin.expect_rejection("not in range", "--groups", 27)
+    admin.expect_rejection("is one of the hosts", "--shared-name", "a")
+    admin.expect_rejection("is not the name or IP address", "--shared-name", "mq:8081")
+    admin.expect_rejection("is not a host that runs", "--console", "e")
     admin.expect_rejection("option --prometheus", "--prometheus", "monitor")
     for name in ("all-brokers.conf", "server.conf"):
         moved = (admin.files / name).rename(admin.home / name)
@@ -239,8 +267,18 @@ def cluster_is_healthy_and_rotates_its_secrets(sandbox):
     eventually(lambda: admin.mqadmin("sendMessage", "-t", "orders", "-p", "hello"), interval=0.5)
     assert admin.mqadmin("consume", "-t", "orders", "-c", 1).split() == ["hello"]
     assert [scrape(target)[0] for target in admin.targets()] == [200] * 9
-    before = admin.contents()
+    admin.mqadmin("balanceMasters", "--avoid", hosts[0].address)
+    admin.await_health(6)
+    admin.mqadmin("balanceMasters", "--avoid", hosts[1].address)
+    assert hosts[1].address not in admin.masters()
+    admin.await_health(6)
+    admin.mqadmin("balanceMasters")
+    assert len(set(admin.masters())) == 2
+    before, recovery = admin.contents(), admin.password("recovery")
     admin.rotate_secrets(deploy)
+    for address in (f"{host.address}:{port}" for host in hosts for port in (9876, 9878, 10911)):
+        assert admin.accepts(address, "recovery", admin.password("recovery"))
+        assert not admin.accepts(address, "recovery", recovery)
     kept = [name for name, _ in before.items() & admin.contents().items() if name.endswith((".key", ".pem"))]
     assert not kept, kept
     # A controller must not mistake the security options in its file for errors.

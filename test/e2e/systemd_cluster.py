@@ -2,18 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows docs/operating/production.md under load, on four machines with a real systemd. Requires root.
 
-Two machines have the files of the Debian packages, and two install the tarball of BIN_DIR's build.
+Two machines install a Debian package of BIN_DIR's build, and two its tarball.
 The cases build on each other. WORK_DIR keeps the machines' Debian between runs.
 
 usage: systemd_cluster.py BIN_DIR E2E_CLIENT WORK_DIR
 """
 
+import json
 import os
 import pathlib
 import re
 import ssl
 import subprocess
 import sys
+import urllib.request
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
@@ -27,10 +29,12 @@ from journals import QUEUES, Journals, Scan, assert_none, lost, stop_senders
 from prometheus import unpack_prometheus
 
 CLIENT, WORK = (pathlib.Path(path).resolve() for path in sys.argv[2:4])
-CLUSTER, TOPIC = ("-c", "DefaultCluster"), "orders"
+CLUSTER, TOPIC, GRPC_TOPIC, SHARED_NAME = ("-c", "DefaultCluster"), "orders", "events", "mq.example.com"
 PORTS = {"namesrv": 9876, "broker-a": 10911, "broker-b": 10921}
-INSTALL = {"packages": "/postinst configure",
+INSTALL = {"packages": "dpkg -i /srv/*.deb",
            "tarball": "cd /root && tar -xzf /srv/*.tar.gz && sh orbitmq-*/install.sh && rm -r orbitmq-*"}
+WIPE = ("rm -r /var/lib/orbitmq/* /etc/orbitmq/* /etc/systemd/system/orbitmq-* "
+        "/etc/systemd/system/multi-user.*/orbitmq-*")
 SSH = """#!/bin/sh
 exec nsenter --all --target "$(cat "$HOME/${1#root@}.pid")" env -i PATH=/usr/sbin:/usr/bin sh -c "$2"
 """
@@ -41,7 +45,7 @@ def unit_of(server):
 
 
 class Cluster(Workstation):
-    """A cluster on the first three machines, with a producer and a consumer."""
+    """A cluster on the first three machines, with a producer, a consumer and a gRPC producer."""
 
     def __init__(self, sandbox):
         super().__init__(sandbox)
@@ -49,11 +53,13 @@ class Cluster(Workstation):
         (self.home / "bin").mkdir()
         (self.home / "bin/ssh").touch(0o755)
         (self.home / "bin/ssh").write_text(SSH)
-        self.run(MACHINE, "install", self.home / "packages", BIN)
+        self.run(MACHINE, "install", self.home / "package", BIN)
+        self.build_package(1, self.home / "packages/srv")
         self.run(PROJECT / "distribution/release/pack.py", BIN.parent, self.home / "tarball/srv")
         names = self.home / "names/etc/hosts"
         names.parent.mkdir(parents=True)
-        names.write_text("".join(f"{NETWORK}.{10 + number} mq{number}\n" for number in range(1, 5)))
+        names.write_text("".join(f"{NETWORK}.{10 + number} mq{number}\n" for number in range(1, 5)) +
+                         "".join(f"{NETWORK}.{10 + number} {SHARED_NAME}\n" for number in range(1, 4)))
         execute("mount", "--bind", names, "/etc/hosts")
         self.hosts = [f"mq{number}" for number in range(1, 5)]
         origins = dict(zip(self.hosts, ("tarball", "packages") * 2))
@@ -63,16 +69,79 @@ class Cluster(Workstation):
         for host in self.hosts:
             eventually(lambda: self.on(host, "systemctl is-active multi-user.target"), interval=0.5)
             self.on(host, INSTALL[origins[host]])
-        self.init("--host", ",".join(self.hosts[:3]), "--prometheus", Hub.address)
+        self.init("--host", ",".join(self.hosts[:3]), "--prometheus", Hub.address,
+                  "--shared-name", SHARED_NAME, "--console", "mq1,mq2")
         self.deploy()
         self.await_health(self.broker_count)
         self.mqadmin("updateTopic", *CLUSTER, "-t", TOPIC, "-r", QUEUES, "-w", QUEUES)
         for user, *rights in (("shop", "--producer"), ("billing", "--consumer", "-g", "billing")):
             self.mqadmin("createUser", *CLUSTER, "-u", user, "-p", "first-password")
             self.mqadmin("grant", *CLUSTER, "-u", user, "-t", TOPIC, *rights)
+        self.mqadmin("updateTopic", *CLUSTER, "-t", GRPC_TOPIC)
+        self.mqadmin("createUser", *CLUSTER, "-u", "web", "-p", "web-password")
+        self.mqadmin("grant", *CLUSTER, "-u", "web", "-t", GRPC_TOPIC, "--producer")
+        self.grpc_sender, self.grpc_outcomes = None, []
+        self.restart_grpc_sender()
         self.journals = Journals([])
         self.sender = self.start_sender("first-password", 0)
         self.receiver = self.client("receive", "billing", "first-password", group="billing", journal="yes")
+
+    def build_package(self, version, directory):
+        root, architecture = self.home / "package", execute("dpkg", "--print-architecture").strip()
+        (root / "DEBIAN/control").write_text(
+            f"Package: orbitmq-server\nVersion: {version}\nMaintainer: test\n"
+            f"Architecture: {architecture}\nDescription: test\n")
+        directory.mkdir(parents=True)
+        self.run("dpkg-deb", "-Znone", "--build", root, directory)
+
+    def build_release(self, version, broker=None):
+        """Returns the files of another release. `broker` is a script that replaces the tarball's mqbroker."""
+        directory = self.home / f"release-{version}"
+        self.build_package(version, directory)
+        [tarball] = (self.home / "tarball/srv").glob("*.tar.gz")
+        self.run("tar", "-xzf", tarball, "-C", directory)
+        name = tarball.name.removesuffix(".tar.gz")
+        with open(directory / name / "bin/mqnamesrv", "a", encoding="ascii") as program:
+            program.write(f"version {version}")
+        if broker:
+            (directory / name / "bin/mqbroker").write_text(broker)
+        self.run("tar", "-I", "gzip -1", "-cf", directory / tarball.name, "-C", directory, name)
+        return [*directory.glob("*.deb"), directory / tarball.name]
+
+    def script(self, name, *args, **options):
+        return self.run("sh", f"cluster/{name}.sh", *args, timeout=20 * TIMEOUT, **options)
+
+    def restart_grpc_sender(self):
+        """The client reads ca.pem only when it starts."""
+        if self.grpc_sender:
+            self.expect_grpc_progress()
+            self.grpc_sender.kill()
+        self.grpc_sender = self.sandbox.start(
+            "env", "-i", f"HOME={self.home}", f"PYTHONPATH={WORK}/grpc-python",
+            f"GRPC_DEFAULT_SSL_ROOTS_FILE_PATH={self.files}/ca.pem", sys.executable,
+            PROJECT / "test/e2e/grpc_sender.py", f"{SHARED_NAME}:8081", "web", "web-password", GRPC_TOPIC)
+        self.expect_grpc_progress()
+
+    def expect_grpc_progress(self):
+        self.grpc_outcomes += iter(lambda: self.grpc_sender.next_line(0), None)
+        self.grpc_sender.wait_for("^sent")
+
+    def rotate_ca(self, *skip):
+        assert "ca switch" in self.script("rotate", *skip, "ca")
+        assert "comes first" in self.script("rotate", *skip, "ca", "retire", code=1)
+        self.restart_grpc_sender()
+        for _ in range(2):  # Repeating a step must not take the next one.
+            assert "ca retire" in self.script("rotate", *skip, "ca", "switch")
+        assert "the rotation is complete" in self.script("rotate", *skip, "ca", "retire")
+
+    def expect_console(self, host):
+        trust = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.files / "ca.pem"))
+        browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), trust,
+                                              urllib.request.HTTPCookieProcessor())
+        login = json.dumps({"user": "admin", "password": self.password("admin")}).encode()
+        api = f"https://{host}:8443/api/v1"
+        browser.open(urllib.request.Request(f"{api}/session", login, {"Content-Type": "application/json"}))
+        assert json.load(browser.open(f"{api}/brokers"))["total"] == self.broker_count
 
     def on(self, host, command, **options):
         return self.run("ssh", host, command, **options)
@@ -119,6 +188,7 @@ class Cluster(Workstation):
     def expect_service(self):
         self.await_health(self.broker_count)
         self.expect_progress()
+        self.expect_grpc_progress()
 
 
 @case
@@ -128,6 +198,14 @@ def only_the_service_reads_the_secrets(cluster):
         cluster.on(cluster.hosts[0], f"runuser -u orbitmq -- test -r {path}")
         cluster.on(cluster.hosts[0], f"runuser -u daemon -- test ! -r {path}")
     assert cluster.on(cluster.hosts[0], "find /tmp -name '*.key'") == ""
+
+
+@case
+def console_is_served_and_cannot_see_the_cluster_key(cluster):
+    for host in ("mq1", "mq2", SHARED_NAME):
+        cluster.expect_console(host)
+    cluster.on("mq1", "cd /proc/$(systemctl show --value -p MainPID orbitmq-console)/root && "
+                      "test -e etc/orbitmq/console/console.key && test ! -e etc/orbitmq/cluster.key")
 
 
 @case
@@ -178,7 +256,11 @@ def certificates_and_keys_are_replaced_without_a_restart(cluster):
         until(lambda: ssl.get_server_certificate((host, port)) == certificate.read_text(),
               what=f"port {port} has the new certificate", interval=0.5)
     cluster.run("cp", "-a", "cluster", "outdated")
-    cluster.rotate_secrets(cluster.deploy)
+    assert "no rotation of the CA" in cluster.script("rotate", "ca", "switch", code=1)
+    assert "the rotation is complete" in cluster.script("rotate", "key")
+    cluster.rotate_ca()
+    cluster.expect_console(host)
+    assert "needs a restart" not in cluster.deploy(*cluster.init())
     key = cluster.home / f"outdated/hosts/{host}/cluster.key"
     current = (cluster.files / "cluster.key").read_text()
     for text, error in ((f"{key.read_text()}\naccept {current}", "has retired"), (current, "another CA")):
@@ -208,7 +290,8 @@ def disk_of_a_master_and_a_controller_is_replaced(cluster):
     cluster.on(host, "systemctl stop 'orbitmq-*' && rm -r /var/lib/orbitmq/*")
     assert "is not running" in cluster.deploy(host)
     cluster.expect_progress()
-    cluster.on(host, "systemctl start " + " ".join(map(unit_of, cluster.servers(host))))
+    assert "is stopped" in cluster.script("restart", code=1)
+    cluster.on(host, "cd /etc/systemd/system/multi-user.target.wants && systemctl start orbitmq-*")
     cluster.expect_service()
 
 
@@ -225,29 +308,66 @@ def every_server_restarts_and_keeps_its_run_time_changes(cluster):
     assert cluster.deploy().count("needs a restart") == 6
     before = cluster.process_ids()
 
-    def restart(server):
-        hosts = [host for host in cluster.hosts if server in cluster.servers(host)]
-        for host in hosts:
-            cluster.await_can_stop(host, server)
-            cluster.on(host, f"systemctl restart {unit_of(server)}")
-            cluster.expect_progress()
-        return hosts
-
     def expect_setting(count, key, value, *command):
         output = eventually(lambda: cluster.mqadmin(*command), interval=0.5)
         assert re.findall(rf"^{key}\s*=\s*(\S+)", output, re.M) == [value] * count, output
 
-    restart("namesrv")
+    # While broker-b is drained, the producers have no other group to turn to.
+    assert "Restarted servers: 6." in cluster.script("restart")
+    assert len(before & cluster.process_ids()) == 3, "the NameServers had no reason to restart"
+    assert "No server needed a restart" in cluster.script("restart")
+    assert "Restarted servers: 11." in cluster.script("restart", "--all", "--linger", 1)
     expect_setting(3, "waitSecondsForService", "7", "getNamesrvConfig")
     expect_setting(3, "enableElectUncleanMaster", "true", "getControllerConfig", *controllers)
     cluster.mqadmin("updateControllerConfig", *controllers, "-k", "enableElectUncleanMaster", "-v", "false")
-    for host in restart("broker-b"):
+    for host in (host for host in cluster.hosts if "broker-b" in cluster.servers(host)):
         expect_setting(1, "brokerPermission", "4", "getBrokerConfig", "-b", f"{host}:10921")
         expect_setting(1, "fileReservedTime", "100", "getBrokerConfig", "-b", f"{host}:10921")
-    restart("broker-a")  # The producer has no other group to turn to.
     cluster.mqadmin("drainBroker", "-b", "broker-b", "--undo")
     cluster.expect_service()
-    assert not before & cluster.process_ids()
+    assert not before & cluster.process_ids() and len(set(cluster.masters())) == 2
+
+
+@case
+def upgrade_stops_at_a_broken_release_and_completes_with_a_good_one(cluster):
+    broken = cluster.build_release(2, broker='#!/bin/sh\ntest "$1" != -c\n')
+    before = cluster.process_ids()
+    output = cluster.script("restart", "--linger", 1, "--install", *broken, code=1)
+    assert "broker-a on mq1 did not start" in output, output
+    assert len(before - cluster.process_ids()) == 2, "only the NameServer and one broker were stopped"
+    cluster.expect_progress()
+    good = cluster.build_release(3)
+    output = cluster.script("restart", "--linger", 1, "--install", *good)
+    assert "Restarted servers: 11." in output and "The format level is unchanged" in output, output
+    assert "No server needed a restart" in cluster.script("restart", "--install", *good)
+    cluster.expect_service()
+    assert not before & cluster.process_ids() and len(set(cluster.masters())) == 2
+
+
+@case
+def secrets_of_a_stolen_host_stop_working(cluster):
+    stolen = cluster.hosts[3]
+    skip, files = ("--skip", stolen), f"hosts/{stolen}"
+    cluster.run("cp", "-a", "cluster", "before-theft")
+    passwords = {account: cluster.password(account) for account in ("admin", "recovery")}
+    cluster.on(stolen, "systemctl stop 'orbitmq-*'")
+    assert "is not a host" in cluster.script("rotate", "--skip", "mq44", "key", code=2)
+    assert "  admin\n  billing\n  shop\n  web\n" in cluster.script("rotate", *skip, "key")
+    cluster.script("rotate", *skip, "admin")
+    cluster.rotate_ca(*skip)
+    for name in ("cluster.key", "server.key"):
+        before = cluster.run("cat", f"before-theft/{files}/{name}")
+        assert cluster.on(stolen, f"cat /etc/orbitmq/{name}") == before
+    cluster.run("openssl", "verify", "-CAfile", "cluster/ca.pem", f"before-theft/{files}/server.pem", code=2)
+    for address in (f"{host}:{port}" for host in cluster.hosts[:3] for port in (9876, 9878, 10911)):
+        for account, password in passwords.items():
+            assert cluster.accepts(address, account, cluster.password(account)), (address, account)
+            assert not cluster.accepts(address, account, password), (address, account)
+    cluster.on(stolen, WIPE)
+    cluster.deploy(stolen)
+    cluster.expect_service()
+    cluster.script("restart", "--linger", 1)
+    cluster.expect_service()
 
 
 @case
@@ -261,6 +381,13 @@ def no_send_failed_and_no_message_is_lost(cluster):
                 trust=ssl.create_default_context(cafile=cluster.files / "ca.pem"))
     assert_none(lost(cluster.journals.acked.items(), scan))
     print(f"        {len(cluster.journals.acked)} messages acknowledged, stored and consumed")
+    cluster.expect_grpc_progress()
+    cluster.grpc_sender.kill()
+    sent = {line.split()[1] for line in cluster.grpc_outcomes if line.startswith("sent")}
+    stored = cluster.mqadmin("consume", "-t", GRPC_TOPIC, "--until-end", "--json")
+    assert_none([message_id for message_id in sent if message_id not in stored])
+    failed = [line for line in cluster.grpc_outcomes if line.startswith("failed")]
+    print(f"        gRPC: {len(sent)} messages acknowledged and stored, {len(failed)} failed", *failed[:3])
 
 
 @case
@@ -270,10 +397,7 @@ def bucket_is_added_and_restores_the_lost_cluster(cluster):
     changed = cluster.init("--bucket", s3.address("mq"))
     cluster.variables = {}
     assert cluster.deploy(*changed).count("needs a restart") == 6
-    for host in cluster.hosts:
-        for server in set(cluster.servers(host)) - {"namesrv"}:
-            cluster.await_can_stop(host, server)
-            cluster.on(host, f"systemctl restart {unit_of(server)}")
+    cluster.script("restart", "--linger", 0)
     cluster.await_health(6)
     prepare_restore(cluster)
 
@@ -291,8 +415,7 @@ def bucket_is_added_and_restores_the_lost_cluster(cluster):
     for host, group in scheduled:
         back_up(host, group)
     for host in cluster.hosts:
-        cluster.on(host, "systemctl stop 'orbitmq-*' && rm -r /var/lib/orbitmq/* /etc/orbitmq/* "
-                         "/etc/systemd/system/orbitmq-* /etc/systemd/system/multi-user.*/orbitmq-*")
+        cluster.on(host, f"systemctl stop 'orbitmq-*' && {WIPE}")
     cluster.deploy()
     cluster.run("sh", "cluster/restore.sh", "--yes", "--user", "root")
     check_restore(cluster)
@@ -307,6 +430,10 @@ if __name__ == "__main__":
     subprocess.run(["unshare", "--mount", MACHINE, "image", WORK / "debian"], check=True)
     unpack_prometheus(WORK / "prometheus")
     provide_s3_server()
+    if not (WORK / "grpc-python").exists():
+        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--no-deps",
+                        "--only-binary", ":all:", "-r", PROJECT / "test/interop/grpc/requirements.txt",
+                        "--target", WORK / "grpc-python"], check=True)
     isolate("--net", "--mount", scratch=True)
     make_hub()
     sys.exit(run_in_order(lambda sandbox: [Cluster(sandbox)],

@@ -34,7 +34,7 @@ install_files() {
   install -D -m 644 -t "$root/usr/lib/systemd/system" "$distribution"/systemd/*.service
   install -D -m 644 -t "$root/usr/share/orbitmq/conf" "$distribution"/conf/*.conf
   install -D -m 644 "$distribution/systemd/sysusers.conf" "$root/usr/lib/sysusers.d/orbitmq.conf"
-  install "$distribution/debian/postinst" "$root"
+  install -D -t "$root/DEBIAN" "$distribution/debian/postinst"
 }
 
 # Runs as process 1 of the new namespaces. Nothing in them may change the host's kernel settings or clock.

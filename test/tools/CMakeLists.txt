@@ -11,6 +11,7 @@ orbitmq_test(NAME mqadmin_test
     admin/diagnose/doctor_test.cc
     admin/diagnose/group_diagnosis_test.cc
     admin/diagnose/group_report_test.cc
+    admin/diagnose/master_balance_test.cc
     admin/diagnose/master_switch_test.cc
     admin/diagnose/retention_findings_test.cc
     admin/diagnose/secret_findings_test.cc

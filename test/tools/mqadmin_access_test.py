@@ -389,14 +389,14 @@ def init_adds_a_missing_recovery_account(fixture):
     directory, init = fixture.workdir / "older", ("initSecurity", "--dir", "older", "--no-context")
     fixture.run(*init)
     (directory / "recovery.credentials").unlink()
-    assert fixture.json(*init)["created"] == []
+    assert fixture.json(*init)["created"] == ["recovery.credentials"]
     conf = directory / "server.conf"
     conf.write_text(conf.read_text().partition("recoveryUser")[0])
     result = fixture.run(*init)
     assert f"append {directory}/recovery.conf" in result.stderr, result
     password = (directory / "recovery.credentials").read_text().split("=")[-1].strip()
     line = (directory / "recovery.conf").read_text()
-    assert password in line and password not in result.stdout + result.stderr
+    assert password not in line + result.stdout + result.stderr
     conf.write_text(conf.read_text() + line)
     assert "recovery" not in fixture.run(*init).stderr
 

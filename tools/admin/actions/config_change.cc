@@ -147,6 +147,10 @@ std::string DescribeExpiry(Cluster& cluster, const std::vector<Endpoint>& broker
       const proto::GetArchiveReportRequestHeader all{.topics_max = proto::kArchiveTopicsListedMax};
       auto report = cluster.admin().Call(&net::ArchiveStub::GetReport, brokers[i], all);
       if (report.ok() && proto::HasArchive(report->state)) change.archive = *std::move(report);
+      if (!report.ok() && setting.key == "tieredStoreFileReservedTime") {
+        by_group[name] = StrCat("possibly archived ones, which cannot be checked: ", report.status().text());
+        continue;
+      }
     }
     // One option changes, so at most one of these has a text.
     const std::string lost = StrCat(ExpiryByAge(change, cluster.env().clock().WallMillis()),

@@ -9,6 +9,7 @@
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/stubs/archive_stub.h"
 #include "tools/admin/diagnose/unsaved_settings.h"
+#include "tools/admin/query/cluster/replica_groups.h"
 #include "tools/admin/query/messages/pending_timers.h"
 #include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/text/plural.h"
@@ -104,9 +105,7 @@ Result<DrainPlan> PlanDrain(Cluster& cluster, const DrainOptions& options) {
     };
     if (!route.ok() || std::ranges::none_of(route->queue_datas, accepts_sends))
       plan.sole_topics.push_back(topic);
-    const auto type = config.attributes.find("message.type");
-    if (config.order || (type != config.attributes.end() && type->second == "FIFO"))
-      plan.ordered_topics.push_back(topic);
+    if (IsOrderedTopic(config)) plan.ordered_topics.push_back(topic);
     if (proto::IsLiteParent(config)) plan.lite_parents.push_back(topic);
   }
   const auto archive =
@@ -180,6 +179,13 @@ Status SetWritePermission(Cluster& cluster, const DrainTarget& target, WritePerm
   for (const Endpoint& replica : target.replicas) {
     const Status status = cluster.Apply(what, replica, [&] { return set(replica); });
     if (first_failure.ok()) first_failure = status;
+  }
+  auto controlled = ControlledGroups(cluster, {.broker_name = target.name});
+  for (const ReplicaState& replica : ReplicasOf(controlled[target.name])) {
+    if (std::ranges::count(target.replicas, replica.address, &Endpoint::ToString) > 0) continue;
+    cluster.observer().ReportIncomplete(StrCat(Printable(replica.address),
+                                               " is down, and keeps its permission even if it ",
+                                               "becomes the master; repeat this when it has returned"));
   }
   return first_failure;
 }

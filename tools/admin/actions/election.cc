@@ -53,9 +53,7 @@ Result<ElectionPlan> PlanHandOver(Cluster& cluster, const std::vector<Endpoint>&
   const auto replicas = FetchReplicaGroup(cluster, controllers, group.broker_name.value_or(""));
   if (!replicas.ok()) return replicas.status();
   std::vector<ReplicaState> slaves = ReplicasOf(*replicas);
-  std::erase_if(slaves, [](const ReplicaState& replica) {
-    return replica.master || !replica.in_sync || !replica.alive || !replica.reason.empty();
-  });
+  std::erase_if(slaves, [](const ReplicaState& replica) { return !IsFitToSucceed(replica); });
   if (slaves.empty()) {
     return Status(StatusCode::kFailedPrecondition,
                   "no healthy in-sync slave can become the master; see mqadmin getSyncStateSet");

@@ -14,6 +14,7 @@
 #include "tools/admin/actions/topic_change.h"
 #include "tools/admin/client/extension_call.h"
 #include "tools/admin/query/cluster/replica_groups.h"
+#include "tools/admin/query/topics/topic_view.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -288,9 +289,7 @@ Result<TablesByBroker> ReadMasterTables(Cluster& cluster, const std::string& clu
 
 bool IsCreatedByBrokers(const std::string& topic, const std::string& cluster_name,
                         const TablesByBroker& tables) {
-  // Apache's brokers have more system topics than IsSystemTopic knows.
-  return IsSystemTopic(topic) || topic.starts_with("RMQ_SYS_") || IsRetryTopic(topic) || IsDlqTopic(topic) ||
-         tables.contains(topic) || topic == cluster_name || topic == ReplyTopic(cluster_name);
+  return !IsApplicationTopic(topic, {.cluster = cluster_name}) || tables.contains(topic);
 }
 
 Result<ExtensionPlan> PlanExtension(Cluster& cluster, const ExtensionRequest& request) {

@@ -1,29 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "tools/admin/client/cluster.h"
-#include "tools/json/json_value.h"
 
-// Lists and changes the quotas of brokers. A broker without quota support fails with kNotSupported.
+// Changes the quotas of brokers. A broker without quota support fails with kNotSupported.
 namespace orbitmq::tools {
-
-struct BrokerQuotas {
-  Endpoint broker;
-  Result<proto::QuotaStatusList> list;
-};
-// Queries all brokers concurrently. The results are in the order of `brokers`.
-std::vector<BrokerQuotas> ListQuotas(Cluster& cluster, const std::vector<Endpoint>& brokers,
-                                     const proto::GetQuotasRequestHeader& filter = {});
-
-// Describes each quota that has throttled the consumer group on a master in the last minute. Brokers that
-// cannot report their quotas are skipped.
-std::vector<std::string> FindThrottling(Cluster& cluster, const std::string& group);
 
 // The update that removes all limits of a quota, and thereby deletes it.
 proto::UpdateQuotaRequestHeader QuotaDeletion(std::string kind, std::string name);
@@ -37,14 +22,5 @@ void WarnIfQuotaNameIsUnknown(Cluster& cluster, const std::vector<Endpoint>& mas
                               const proto::UpdateQuotaRequestHeader& update);
 // Idempotent.
 Status UpdateQuota(Cluster& cluster, const Endpoint& master, const proto::UpdateQuotaRequestHeader& update);
-
-// Parses "500", "2.5k", "10MB", "1MiB/s" or "unlimited", which is 0. Errors: kInvalidArgument.
-Result<int64_t> ParseQuotaValue(const proto::QuotaLimit& limit, std::string_view text);
-// For example "500/s", "1.5 MiB/s", or "20" for connections.
-std::string QuotaValueText(const proto::QuotaLimit& limit, int64_t value);
-
-// One limit of a quota on one broker.
-Json::Members ToJson(const Endpoint& broker, const proto::QuotaStatus& status,
-                     const proto::QuotaLimit& limit);
 
 }  // namespace orbitmq::tools

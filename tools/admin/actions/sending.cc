@@ -34,10 +34,14 @@ ProducerOptions ToolProducerOptions(Cluster& cluster) {
 }
 
 Result<proto::TopicRouteData> RouteForSending(Cluster& cluster, const std::string& topic) {
-  auto route = cluster.Route(topic);
+  // Not Cluster::Route, because a send does not miss a replica group that is down.
+  const auto route_of = [&cluster](const std::string& name) {
+    return cluster.admin().FetchRoutes({name}).front();
+  };
+  auto route = route_of(topic);
   if (!route.ok() && route.status().wire_code() == proto::ResponseCode::kTopicNotExist) {
     const Status unknown = route.status();
-    route = cluster.Route(kDefaultTopic);
+    route = route_of(kDefaultTopic);
     if (!route.ok()) return unknown;
     for (proto::QueueData& data : route->queue_datas) {
       data.write_queue_nums = std::min(data.write_queue_nums, kDefaultTopicQueues);
@@ -48,8 +52,11 @@ Result<proto::TopicRouteData> RouteForSending(Cluster& cluster, const std::strin
 
 Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::string& topic) {
   const auto route = RouteForSending(cluster, topic);
-  if (!route.ok()) return route.status();
-  auto queues = QueuesOfRoute(*route, topic, proto::kPermWrite);
+  return route.ok() ? WritableQueues(*route, topic) : route.status();
+}
+
+Result<std::vector<QueueSpan>> WritableQueues(const proto::TopicRouteData& route, const std::string& topic) {
+  auto queues = QueuesOfRoute(route, topic, proto::kPermWrite);
   if (queues.empty()) {
     return Status(StatusCode::kNotFound, StrCat("no master accepts messages for topic ", topic,
                                                 "; see mqadmin topicRoute -t ", ShellWord(topic)));

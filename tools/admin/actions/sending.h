@@ -21,6 +21,7 @@ namespace orbitmq::tools {
 Result<proto::TopicRouteData> RouteForSending(Cluster& cluster, const std::string& topic);
 // Returns the writable queues of that route with their masters, sorted. Fails if there are none.
 Result<std::vector<QueueSpan>> WritableQueues(Cluster& cluster, const std::string& topic);
+Result<std::vector<QueueSpan>> WritableQueues(const proto::TopicRouteData& route, const std::string& topic);
 
 // Options for an SDK producer that uses the cluster's servers and timeout.
 ProducerOptions ToolProducerOptions(Cluster& cluster);

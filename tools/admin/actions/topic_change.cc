@@ -152,9 +152,10 @@ Status SetOrderOf(Cluster& cluster, const TopicUpdate& update, const ChangedTopi
       cluster.observer().ReportSuccess(StrCat("set cluster orderConf. isOrder=true, orderConf=[", conf, "]"));
     return put;
   }
+  const std::string advertised = cluster.AdvertisedAddressOf(changed.begin()->first).ToString();
   for (const auto& [name, broker] : view->broker_addr_table) {
     for (const auto& [id, address] : broker.broker_addrs) {
-      if (address != update.broker_address) continue;
+      if (address != update.broker_address && address != advertised) continue;
       const int32_t queues = changed.begin()->second.write_queue_nums;
       const Status put = MergeOrderConf(cluster, topic, name, queues);
       if (put.ok()) {

@@ -46,13 +46,22 @@ void Cluster::ReportLostBrokers() {
   }
 }
 
+void Cluster::ReportOmittedGroups() {
+  if (!std::exchange(looked_up_brokers_, false)) return;
+  for (const std::string& name : TakeGroupsWithoutMaster())
+    observer_.ReportIncomplete(StrCat("broker ", Printable(name), " has no master: results may omit it"));
+  ReportLostBrokers();
+}
+
 Result<proto::TopicRouteData> Cluster::Route(const std::string& topic) {
+  looked_up_brokers_ = true;
   return std::move(admin_.FetchRoutes({topic}).front());
 }
 
 Result<std::vector<Endpoint>> Cluster::BrokersOf(const std::string& cluster, bool masters_only) {
   const auto view = View();
   if (!view.ok()) return view.status();
+  looked_up_brokers_ = true;
   const auto names = view->cluster_addr_table.find(cluster);
   if (names == view->cluster_addr_table.end()) {
     std::vector<std::string> known;
@@ -78,6 +87,7 @@ Result<std::vector<Endpoint>> Cluster::MastersOf(const std::string& cluster) {
 Result<std::vector<Endpoint>> Cluster::AllMasters() {
   const auto view = View();
   if (!view.ok()) return view.status();
+  looked_up_brokers_ = true;
   groups_without_master_.clear();
   std::vector<Endpoint> masters;
   for (const auto& [name, broker] : view->broker_addr_table) {
@@ -101,6 +111,12 @@ std::vector<Endpoint> Cluster::MastersOfRoute(const proto::TopicRouteData& route
     }
   }
   return masters;
+}
+
+Endpoint Cluster::AdvertisedAddressOf(const Endpoint& broker) {
+  const auto state = admin_.Call(&net::AdminStub::GetHaStatus, broker);
+  const auto advertised = state.ok() ? ParseEndpoint(state->broker_address.value_or("")) : state.status();
+  return advertised.ok() ? *advertised : broker;
 }
 
 Result<std::vector<Endpoint>> Cluster::MastersAndSlavesOf(const std::string& cluster) {

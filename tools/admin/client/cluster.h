@@ -84,9 +84,16 @@ class Cluster final {
   // Returns and forgets the replica groups that the last of the four lookups above found without a master.
   std::vector<std::string> TakeGroupsWithoutMaster() { return std::exchange(groups_without_master_, {}); }
 
+  // The address under which the NameServers list `broker`, which may be another name of it, such as
+  // localhost. Returns `broker` if that cannot be asked or is Apache's.
+  Endpoint AdvertisedAddressOf(const Endpoint& broker);
+
   // Reports the replica groups that the NameServers have lost. They have no routes, so a result or a change
   // without them would look complete. Uses the last View, or else fetches one.
   void ReportLostBrokers();
+  // For the end of an operation. If it has looked up brokers, reports the lost replica groups, and those
+  // without a master that it has not taken.
+  void ReportOmittedGroups();
 
   // Options for SDK clients that use the same servers.
   ClientOptions SdkOptions() const;
@@ -144,6 +151,7 @@ class Cluster final {
   AdminObserver& observer_;
   const ChangeMode mode_;
   std::vector<std::string> groups_without_master_;
+  bool looked_up_brokers_ = false;
   std::optional<std::vector<std::string>> lost_groups_;  // Set by View.
 };
 

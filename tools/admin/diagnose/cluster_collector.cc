@@ -340,7 +340,7 @@ Result<ClusterSnapshot> CollectSnapshot(Cluster& cluster) {
   ClusterSnapshot snapshot = *std::move(servers);
   ProbeTopicsAndArchives(cluster, snapshot.brokers);
   ProbeLiteGroups(cluster, snapshot.brokers);
-  snapshot.lagging_groups = FindLaggingGroups(cluster, snapshot);
+  snapshot.group_findings = ExamineGroups(cluster, snapshot);
   ProbeExtensions(cluster, snapshot);
   snapshot.versions = ListServers(snapshot);
   FetchVersions(cluster, snapshot.versions);

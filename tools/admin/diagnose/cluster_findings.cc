@@ -557,7 +557,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   }
   findings.insert(findings.end(), snapshot.unsaved_settings.begin(), snapshot.unsaved_settings.end());
   findings.insert(findings.end(), snapshot.topic_retention.begin(), snapshot.topic_retention.end());
-  findings.insert(findings.end(), snapshot.lagging_groups.begin(), snapshot.lagging_groups.end());
+  findings.insert(findings.end(), snapshot.group_findings.begin(), snapshot.group_findings.end());
   if (snapshot.brokers.empty()) {
     Error(findings, "brokers", "no broker is registered",
           "start a broker whose namesrvAddr lists these NameServers");

@@ -106,7 +106,7 @@ struct ClusterSnapshot {
   std::map<std::string, proto::TableCopies> table_copies{};  // Likewise.
   std::vector<Finding> unsaved_settings{};                   // Run-time changes that a restart would undo.
   std::vector<Finding> topic_retention{};  // Topics that hold log segments with reserve.time.
-  std::vector<Finding> lagging_groups{};
+  std::vector<Finding> group_findings{};
   // Replicas that were registered earlier, for a caller that watches the cluster: broker names by address.
   std::map<std::string, std::string> seen_replicas{};
   std::vector<ServerVersion> versions{};

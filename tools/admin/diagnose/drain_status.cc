@@ -11,6 +11,7 @@
 #include "remoting/stubs/lite_admin_stub.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/messages/pending_timers.h"
+#include "tools/admin/query/topics/topic_view.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -164,7 +165,7 @@ class DrainInspection final {
     }
     std::vector<std::pair<Endpoint, std::string>> calls;
     for (const auto& [topic, config] : topics->topic_config_table) {
-      const bool internal = IsSystemTopic(topic) || (is_apache_ && topic.starts_with("RMQ_SYS_"));
+      const bool internal = is_apache_ ? IsInternalTopic(topic) : IsSystemTopic(topic);
       if (!internal || (topic == names::kScheduleTopic && !is_apache_) ||
           topic == names::kTransCheckMaxTimeTopic)
         calls.emplace_back(master_, topic);

@@ -13,6 +13,7 @@
 #include "remoting/stubs/console_stub.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
+#include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/text/running_info_text.h"
 
 namespace orbitmq::tools {
@@ -49,8 +50,6 @@ void ApplyOwnerPosition(const proto::ProcessQueueInfo& owner, GroupQueue& queue)
   queue.lag = queue.owner.empty() ? lag : std::max(queue.lag, lag);
   queue.in_flight = std::min<int64_t>(owner.cached_msg_count, queue.lag);
 }
-
-using SnapshotsByGroup = std::map<std::string, GroupSnapshot*>;
 
 // Fills in the age of the oldest unconsumed message of each lagging queue, as reported by the brokers.
 // Returns the broker of each request that failed, by group.
@@ -137,6 +136,31 @@ std::string StrategyOf(const proto::ConsumerRunningInfo& info) {
   return Printable(name);
 }
 
+// A pull consumer reports nothing, because its application decides about the order.
+void RecordConcurrency(const std::string& client, const proto::ConsumerRunningInfo& info,
+                       GroupSnapshot& snapshot) {
+  if (!EqualsIgnoreCase(Property(info, "PROP_CONSUMEORDERLY"), "false")) return;
+  snapshot.concurrent_member = Printable(client);
+  snapshot.concurrent_member_uses_grpc = Property(info, "protocol") == "gRPC";
+}
+
+// Asks one member of each group that consumes a FIFO topic.
+void AddConcurrency(Cluster& cluster, const std::vector<std::string>& groups,
+                    std::vector<std::optional<SurveyedGroup>>& surveyed) {
+  std::vector<std::pair<Endpoint, proto::GetConsumerRunningInfoRequestHeader>> requests;
+  std::vector<GroupSnapshot*> snapshots;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    if (!surveyed[i] || surveyed[i]->snapshot.fifo_topic.empty()) continue;
+    const auto& [broker, client] = surveyed[i]->totals.one_member;
+    requests.emplace_back(broker, RunningInfoRequest(groups[i], client, false));
+    snapshots.push_back(&surveyed[i]->snapshot);
+  }
+  const auto infos = cluster.admin().CallEach(&net::AdminStub::GetRunningInfo, requests);
+  for (size_t i = 0; i < infos.size(); ++i) {
+    if (infos[i].ok()) RecordConcurrency(requests[i].second.client_id, *infos[i], *snapshots[i]);
+  }
+}
+
 void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInfo& info,
                       GroupSnapshot& snapshot) {
   // A push consumer may pop one topic and pull another, and always pulls its retry topic.
@@ -151,24 +175,6 @@ void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInf
 // An unresponsive broker has already been reported with the group's offsets.
 void ReportRejection(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
   if (!AdminConnection::Unreachable(error)) ReportGap(cluster, what, broker, error);
-}
-
-// Returns the number of messages in the group's dead-letter topic, or 0 if the topic does not exist.
-int64_t DeadLetters(Cluster& cluster, const std::string& group) {
-  const std::string topic = DlqTopic(group);
-  const auto route = cluster.Route(topic);
-  if (!route.ok()) return 0;
-  const std::vector<Endpoint> brokers = BrokersOfRoute(*route);
-  int64_t count = 0;
-  const auto stats = cluster.admin().CallAll(&net::AdminStub::GetTopicStats, brokers, topic);
-  for (size_t i = 0; i < brokers.size(); ++i) {
-    if (!stats[i].ok()) {
-      ReportRejection(cluster, "dead letters", brokers[i], stats[i].status());
-      continue;
-    }
-    for (const auto& [queue, offset] : stats[i]->offset_table) count += offset.max_offset - offset.min_offset;
-  }
-  return count;
 }
 
 // The maximum number of delayed messages to scan per broker.
@@ -236,6 +242,12 @@ void AddLiteTopics(Cluster& cluster, const std::string& group, const std::string
   }
 }
 
+// A broker that has not responded before has been reported then, and would cost another timeout.
+std::vector<Endpoint> WithoutUnreachable(Cluster& cluster, std::vector<Endpoint> brokers) {
+  std::erase_if(brokers, [&cluster](const Endpoint& broker) { return cluster.admin().unreachable(broker); });
+  return brokers;
+}
+
 }  // namespace
 
 std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group) {
@@ -279,6 +291,7 @@ std::vector<std::optional<SurveyedGroup>> SurveyGroups(Cluster& cluster,
     GroupSnapshot snapshot{.queues = QueuesOf(groups[i], totals[i]->stats),
                            .members = static_cast<size_t>(totals[i]->members),
                            .popping = totals[i]->stats.popped_topics.has_value(),
+                           .delivered_tps = totals[i]->stats.consume_tps,
                            .unknown = LostBrokers(*view)};
     surveyed[i] = SurveyedGroup{*std::move(totals[i]), std::move(snapshot)};
     snapshots[groups[i]] = &surveyed[i]->snapshot;
@@ -288,6 +301,10 @@ std::vector<std::optional<SurveyedGroup>> SurveyGroups(Cluster& cluster,
     snapshots[group]->unknown.push_back(broker.ToString());
   AddLagGrowth(cluster, brokers, snapshots);
   if (snapshots.empty()) return surveyed;
+  AddDeadLetters(cluster, *view, snapshots);
+  AddDenials(cluster, *view, snapshots);
+  AddFifoTopics(cluster, *view, snapshots);
+  AddConcurrency(cluster, groups, surveyed);
   for (const std::string& group : UncommittedGroups(cluster, brokers)) {
     if (!snapshots.contains(group)) continue;
     if (auto full = CollectGroupSnapshot(cluster, group); full.ok()) {
@@ -303,6 +320,7 @@ void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapsh
   for (const auto& [client, info] : infos) {
     const int64_t clock_ms = EstimateMemberClock(info, 0);
     const bool shares = Property(info, "messageModel") != "BROADCASTING";
+    RecordConcurrency(client, info, snapshot);
     if (shares) RecordMemberKind(Printable(client), info, snapshot);
     for (const auto& [queue, state] : info.mq_table) {
       auto at =
@@ -361,10 +379,13 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     for (const auto& [topic, subscription] : members->subscription_table) query.subscribed.insert(topic);
   }
   const auto stats = ConsumeStatsToShow(cluster, query);
-  if (!stats.ok() && (!members.ok() || stats.status().code() != StatusCode::kNotFound)) return stats.status();
+  if (!stats.ok() && stats.status().code() != StatusCode::kNotFound) return stats.status();
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
   if (stats.ok()) {
     snapshot.queues = QueuesOf(group, stats->stats);
     snapshot.popping = stats->stats.popped_topics.has_value();
+    snapshot.delivered_tps = stats->stats.consume_tps;
     snapshot.deleted_unread = stats->stats.deleted_unread.value_or(0);
     snapshot.unknown = stats->unknown;
     AddLiteTopics(cluster, group, LiteParentIn(stats->stats), snapshot);
@@ -378,7 +399,8 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     snapshot.responding_members = infos->size();
     snapshot.same_subscriptions = SameSubscriptions(*infos, cluster.env().clock().WallMillis());
     AddMembers(group, *infos, snapshot);
-  } else if (AdminConnection::Unreachable(members.status()) && !stats.ok()) {
+  } else if (MembersAreUnknown(members.status()) &&
+             (!AdminConnection::Unreachable(members.status()) || !stats.ok())) {
     // In the other cases, the brokers that responded have no members, which is conclusive because members
     // register with every broker that they can reach.
     return members.status();
@@ -387,7 +409,10 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     AddMessageAges(cluster, stats->brokers, {{group, &snapshot}});
     AddLagGrowth(cluster, stats->brokers, {{group, &snapshot}});
   }
-  snapshot.dead_letters = DeadLetters(cluster, group);
+  AddDenials(cluster, *view, {{group, &snapshot}});
+  if (!stats.ok() && !members.ok() && snapshot.denial.empty()) return stats.status();
+  AddDeadLetters(cluster, *view, {{group, &snapshot}});
+  AddFifoTopics(cluster, *view, {{group, &snapshot}});
   if (TotalLag(snapshot) > 0) snapshot.disabled_brokers = DisabledBrokers(cluster, group);
   return snapshot;
 }
@@ -395,6 +420,98 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
 void ReportGap(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
   if (error.wire_code() == proto::ResponseCode::kRequestCodeNotSupported) return;
   cluster.observer().ReportIncomplete(StrCat(what, " are unknown: ", AtServer(broker, error).text()));
+}
+
+void AddDeadLetters(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots) {
+  std::vector<std::pair<Endpoint, std::string>> requests;
+  for (const Endpoint& broker : WithoutUnreachable(cluster, OneReplicaOfEachGroup(view))) {
+    for (const auto& [group, snapshot] : snapshots) requests.emplace_back(broker, DlqTopic(group));
+  }
+  const auto snapshot_of = [&snapshots](const std::string& topic) -> GroupSnapshot& {
+    return *snapshots.at(std::string(GroupOfRetryOrDlqTopic(topic)));
+  };
+  const int64_t now_ms = cluster.env().clock().WallMillis();
+  std::vector<std::pair<Endpoint, proto::SearchOffsetRequestHeader>> searches;
+  std::vector<int64_t> ends;
+  const auto stats = cluster.admin().CallEach(&net::AdminStub::GetTopicStats, requests);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    const auto& [broker, topic] = requests[i];
+    if (stats[i].status().wire_code() == proto::ResponseCode::kTopicNotExist) continue;
+    if (!stats[i].ok()) {
+      ReportGap(cluster, "dead letters", broker, stats[i].status());
+      continue;
+    }
+    GroupSnapshot& snapshot = snapshot_of(topic);
+    for (const auto& [queue, range] : stats[i]->offset_table) {
+      snapshot.dead_letters += range.max_offset - range.min_offset;
+      // The clocks need to agree only within minutes.
+      const int64_t age_ms = std::max<int64_t>(now_ms - range.last_update_timestamp, 0);
+      if (range.max_offset <= range.min_offset || age_ms > kRecentDeadLettersMs) continue;
+      snapshot.dead_letter_age_ms = std::min(snapshot.dead_letter_age_ms, age_ms);
+      searches.push_back(
+          {broker, {.topic = topic, .queue_id = queue.queue_id, .timestamp = now_ms - kRecentDeadLettersMs}});
+      ends.push_back(range.max_offset);
+    }
+  }
+  const auto starts = cluster.admin().CallEach(&net::BrokerStub::SearchOffset, searches);
+  for (size_t i = 0; i < searches.size(); ++i) {
+    const auto& [broker, search] = searches[i];
+    if (starts[i].ok()) {
+      snapshot_of(search.topic).recent_dead_letters += std::max<int64_t>(ends[i] - *starts[i], 0);
+    } else {
+      ReportGap(cluster, "recent dead letters", broker, starts[i].status());
+    }
+  }
+}
+
+void AddDenials(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots) {
+  std::vector<Endpoint> brokers;
+  for (const auto& [name, broker] : view.broker_addr_table) {
+    for (const auto& [id, address] : broker.broker_addrs) {
+      if (auto parsed = ParseEndpoint(address); parsed.ok()) brokers.push_back(*std::move(parsed));
+    }
+  }
+  std::vector<std::pair<Endpoint, proto::GetConsumeStatsRequestHeader>> requests;
+  for (const Endpoint& broker : WithoutUnreachable(cluster, std::move(brokers))) {
+    for (const auto& [group, snapshot] : snapshots) {
+      if (!IsOffline(*snapshot) && !IsBehind(*snapshot)) continue;
+      requests.emplace_back(broker, proto::GetConsumeStatsRequestHeader()).second.consumer_group = group;
+    }
+  }
+  // Failures are not reported: the masters' have been, and a slave that is down denies no client.
+  const auto stats = cluster.admin().CallEach(&net::AdminStub::GetConsumeStats, requests);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    if (stats[i].ok() && stats[i]->denied_consumer)
+      snapshots.at(requests[i].second.consumer_group)->denial = Printable(*stats[i]->denied_consumer, 512);
+  }
+}
+
+void AddFifoTopics(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots) {
+  std::map<std::string, Endpoint> brokers;  // One for each topic.
+  for (const auto& [group, snapshot] : snapshots) {
+    for (const GroupQueue& progress : snapshot->queues) {
+      const auto broker = view.broker_addr_table.find(progress.queue.broker_name);
+      if (snapshot->members == 0 || IsRetryTopic(progress.queue.topic) ||
+          broker == view.broker_addr_table.end())
+        continue;
+      if (const auto address = SelectAddress(broker->second)) brokers.emplace(progress.queue.topic, *address);
+    }
+  }
+  std::vector<std::pair<Endpoint, std::string>> requests;
+  for (const auto& [topic, broker] : brokers) requests.emplace_back(broker, topic);
+  std::set<std::string> fifo_topics;
+  const auto configs = cluster.admin().CallEach(&net::AdminStub::FindTopic, requests);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    if (!configs[i].ok()) ReportGap(cluster, "the topics' types", requests[i].first, configs[i].status());
+    if (configs[i].ok() && *configs[i] && IsOrderedTopic(**configs[i]))
+      fifo_topics.insert(requests[i].second);
+  }
+  for (const auto& [group, snapshot] : snapshots) {
+    for (const GroupQueue& progress : snapshot->queues) {
+      if (snapshot->members > 0 && fifo_topics.contains(progress.queue.topic))
+        snapshot->fifo_topic = progress.queue.topic;
+    }
+  }
 }
 
 }  // namespace orbitmq::tools

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,7 +16,7 @@
 namespace orbitmq::tools {
 
 // Queries the brokers and members of a group for the data that DiagnoseGroup needs. Warns about members that
-// do not respond. Returns kNotFound if no broker has offsets for the group and no member is online.
+// do not respond. Returns kNotFound if no broker has offsets for the group and no member is online or denied.
 Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& group);
 
 // See proto::StatsHistory::uncommitted_groups. Reports a failure as incomplete.
@@ -40,6 +41,20 @@ void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapsh
 // Fills in `scheduled_retries` and `expired_in_backlog`. Counting scheduled retries scans at most 2,000
 // delayed messages per broker; retries beyond that limit, or on unresponsive brokers, are not counted.
 void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snapshot);
+
+// The following functions add what offsets do not show. Each asks about many groups concurrently, and tells
+// the observer what it could not find out.
+using SnapshotsByGroup = std::map<std::string, GroupSnapshot*>;
+
+// Fills in `dead_letters`, `recent_dead_letters` and `dead_letter_age_ms`.
+void AddDeadLetters(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots);
+
+// Fills in `denial` for the groups that are offline or behind. It asks slaves too, whose gRPC endpoints may
+// be the only ones that the clients have reached.
+void AddDenials(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots);
+
+// Fills in `fifo_topic` for the groups that have members.
+void AddFifoTopics(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots);
 
 // Tells the observer that `what`, such as "pending timers", are unknown because of `error`. A broker that
 // does not support the request has nothing to report.

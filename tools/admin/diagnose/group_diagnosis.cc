@@ -16,6 +16,11 @@ constexpr int64_t kStuckConsumerMs = 60'000;  // The same threshold as in Apache
 constexpr int64_t kFirstMessageMs = 10'000;   // Time allowed for a new group to consume its first message.
 // A few such expiries are normal when the last message of a batch fails.
 constexpr int64_t kBacklogExpiriesMin = 32;
+// A member that pops may hold this many messages without anything being wrong.
+constexpr int64_t kHeldPerMember = 32;
+constexpr int64_t kLongestJobMs = 900'000;  // The default consumeTimeout of Apache's push consumer.
+constexpr int64_t kDeadLettersMin = 3;
+constexpr int64_t kDeadLetterPauseMs = 600'000;
 
 std::string Name(const MessageQueue& queue) {
   if (queue.queue_id == proto::kAllLiteTopicsQueueId)
@@ -56,50 +61,153 @@ const GroupQueue* UnassignedQueue(const GroupSnapshot& snapshot) {
 
 std::string LagPhrase(int64_t lag) { return StrCat("lag is ", Pluralize(lag, "message")); }
 
+int64_t Undelivered(const GroupQueue& queue) { return std::max<int64_t>(queue.lag - queue.in_flight, 0); }
+
+bool MakesProgress(const GroupSnapshot& snapshot) {
+  return snapshot.ok_tps > 0 || snapshot.delivered_tps > 0;
+}
+
+bool HoldsMoreThanItProcesses(const GroupSnapshot& snapshot) {
+  int64_t held = 0;
+  for (const GroupQueue& queue : snapshot.queues) held += queue.in_flight;
+  return held > kHeldPerMember * std::max<int64_t>(static_cast<int64_t>(snapshot.members), 1);
+}
+
+// The age of a popped queue is that of its oldest unacknowledged message, which may only be waiting for a
+// retry or a long job, while the group keeps up with everything after it.
+bool HasBacklog(const GroupSnapshot& snapshot, const GroupQueue& queue) {
+  if (queue.lag <= 0) return false;
+  if (!queue.popped || queue.queue.queue_id == proto::kAllLiteTopicsQueueId) return true;
+  if (Undelivered(queue) > 0 && (!MakesProgress(snapshot) || !snapshot.ordered_member.empty())) return true;
+  if (!MakesProgress(snapshot) && queue.waited_ms > kLongestJobMs) return true;
+  return queue.lag > queue.acknowledged_later &&
+         (Undelivered(queue) >= queue.in_flight || HoldsMoreThanItProcesses(snapshot));
+}
+
+// The queue with the largest backlog among those whose messages have waited too long, or null.
+const GroupQueue* QueueBehind(const GroupSnapshot& snapshot) {
+  const int64_t age_max_ms = snapshot.lag_growth > 0 ? kGrowingLagAgeMs : kSlowMs;
+  const GroupQueue* worst = nullptr;
+  for (const GroupQueue& queue : snapshot.queues) {
+    if (queue.waited_ms <= age_max_ms || (worst != nullptr && queue.lag <= worst->lag)) continue;
+    if (HasBacklog(snapshot, queue)) worst = &queue;
+  }
+  return worst;
+}
+
+// More members help only if they would get a part of the backlog.
+std::string RemedyForBacklog(const GroupSnapshot& snapshot, const GroupQueue& worst) {
+  constexpr char kFaster[] = "add consumer threads, or speed up the listener";
+  if (!snapshot.throttled_by.empty())
+    return "raise the quota that throttles the group, with mqadmin updateQuota";
+  int64_t queue_count = 0;
+  int64_t lag = 0;
+  int64_t lag_of_owner = 0;
+  int64_t undelivered = 0;
+  for (const GroupQueue& queue : snapshot.queues) {
+    if (queue.queue.topic != worst.queue.topic) continue;
+    ++queue_count;
+    lag += queue.lag;
+    lag_of_owner += queue.owner == worst.owner ? queue.lag : 0;
+    undelivered += Undelivered(queue);
+  }
+  const auto is_most_of_lag = [lag](int64_t part) { return part >= lag - lag / 5; };
+  const bool ordered = !snapshot.ordered_member.empty();
+  if (worst.popped && (!ordered || worst.queue.queue_id == proto::kAllLiteTopicsQueueId)) {
+    if (!is_most_of_lag(lag - undelivered)) return StrCat("start more members, ", kFaster);
+    return StrCat("the backlog is with the members, so others would stay idle: ", kFaster,
+                  "; mqadmin inFlight shows who holds it");
+  }
+  const char* const faster = ordered ? "speed up the listener" : kFaster;
+  if (queue_count > 1 && is_most_of_lag(worst.lag)) {
+    return StrCat(
+        "this one queue has most of the lag, and one member consumes it at a time: spread the "
+        "producers' keys over more queues, or ",
+        faster);
+  }
+  const auto members = static_cast<int64_t>(snapshot.members);
+  if (members > 1 && !worst.popped && !worst.owner.empty() && queue_count > 1 && is_most_of_lag(lag_of_owner))
+    return StrCat("the other members keep up: find out why ", Printable(worst.owner), " is slower");
+  if (members < queue_count)
+    return StrCat("start more members (up to one per queue), ", ordered ? "or " : "", faster);
+  return StrCat(members > queue_count
+                    ? StrCat(Pluralize(members - queue_count, "member"), " without a queue ",
+                             members - queue_count == 1 ? "is" : "are", " idle already")
+                    : "each member has only one queue",
+                ": give the topic more queues with mqadmin updateTopic, ", ordered ? "or " : "", faster);
+}
+
+GroupDiagnosis DiagnoseGroupThatKeepsUp(const GroupSnapshot& snapshot) {
+  if (TotalLag(snapshot) > 0) {
+    return {GroupState::kHealthy, StrCat("healthy: ", LagPhrase(TotalLag(snapshot)),
+                                         LagAgeMs(snapshot) <= kSlowMs
+                                             ? ", all recent"
+                                             : StrCat("; the oldest, of ", Seconds(LagAgeMs(snapshot)),
+                                                      " s ago, is being processed or waits for a retry"))};
+  }
+  if (snapshot.scheduled_retries > 0) {
+    return {GroupState::kHealthy,
+            StrCat("healthy: no lag; ", Pluralize(snapshot.scheduled_retries, "failed message"),
+                   " scheduled for retry")};
+  }
+  // The failed messages may be on a broker that did not report them.
+  const bool has_failures = snapshot.failed_tps > 0;
+  return {GroupState::kHealthy,
+          has_failures
+              ? "healthy: no lag; recently failed messages will be retried automatically after 10 s to 2 h"
+              : "healthy: no lag"};
+}
+
 GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
-  const GroupQueue* slowest = SlowestQueue(snapshot);
-  if (slowest != nullptr && snapshot.expired_in_backlog >= kBacklogExpiriesMin) {
+  if (TotalLag(snapshot) > 0 && snapshot.expired_in_backlog >= kBacklogExpiriesMin) {
     return {GroupState::kSlow,
             StrCat("prefetching too much: ", snapshot.expired_in_backlog,
                    " deliveries expired while their consumer was busy with earlier messages"),
             "raise the invisible time, pop fewer messages ahead, or add threads (Java: popInvisibleTime, "
             "popBatchNums, popThresholdForQueue, consumeThreadMin)"};
   }
-  if (slowest == nullptr) {
-    if (snapshot.scheduled_retries > 0) {
-      return {GroupState::kHealthy,
-              StrCat("healthy: no lag; ", Pluralize(snapshot.scheduled_retries, "failed message"),
-                     " scheduled for retry")};
-    }
-    // The failed messages may be on a broker that did not report them.
-    const bool has_failures = snapshot.failed_tps > 0;
-    return {GroupState::kHealthy,
-            has_failures
-                ? "healthy: no lag; recently failed messages will be retried automatically after 10 s to 2 h"
-                : "healthy: no lag"};
-  }
-  if (slowest->waited_ms <= kSlowMs && !LagIsGrowing(snapshot)) {
-    return {GroupState::kHealthy, StrCat("healthy: ", LagPhrase(TotalLag(snapshot)), ", all recent")};
-  }
-  // If most messages since the oldest one have not been delivered yet, the members are slow, regardless of
-  // acknowledgements.
-  if (slowest->popped && slowest->waited_ms > kSlowMs &&
-      slowest->in_flight + slowest->acknowledged_later > slowest->lag - slowest->in_flight) {
+  const GroupQueue* worst = QueueBehind(snapshot);
+  if (worst == nullptr) return DiagnoseGroupThatKeepsUp(snapshot);
+  if (worst->popped && worst->in_flight > 0 && worst->waited_ms > kSlowMs && !MakesProgress(snapshot)) {
     return {
         GroupState::kStuck,
-        StrCat("not acknowledged: a delivered message in ", Name(slowest->queue), " is ",
-               Seconds(slowest->waited_ms),
-               " s old; not yet delivered: ", std::max<int64_t>(slowest->lag - slowest->in_flight, 0)),
+        StrCat("not acknowledged: a delivered message in ", Name(worst->queue), " is ",
+               Seconds(worst->waited_ms),
+               " s old, and the group has made no progress for a minute; not yet "
+               "delivered: ",
+               Undelivered(*worst)),
         "the message is waiting for a retry, or a listener still holds it; mqadmin inFlight shows when it "
         "will be redelivered, and the members' logs show why it was not acknowledged"};
   }
-  return {
-      GroupState::kSlow,
-      StrCat("slow consumer: ", LagPhrase(TotalLag(snapshot)), LagIsGrowing(snapshot) ? " and growing" : "",
-             "; the slowest queue is ", Name(slowest->queue), ", whose oldest unconsumed message is ",
-             Seconds(slowest->waited_ms), " s old"),
-      StrCat("start more members", slowest->popped ? "" : " (up to one per queue)",
-             ", add consumer threads, or speed up the listener")};
+  return {GroupState::kSlow,
+          StrCat("slow consumer: ", LagPhrase(TotalLag(snapshot)),
+                 LagIsGrowing(snapshot) ? " and growing" : "", "; the slowest queue is ", Name(worst->queue),
+                 ", whose oldest unconsumed message is ", Seconds(worst->waited_ms), " s old"),
+          RemedyForBacklog(snapshot, *worst)};
+}
+
+// Problems that cause no lag.
+std::optional<GroupDiagnosis> DiagnoseSideEffects(const GroupSnapshot& snapshot) {
+  if (const std::string problem = DeadLetterProblem(snapshot); !problem.empty()) {
+    return GroupDiagnosis{
+        GroupState::kFailing, StrCat("dead letters: ", problem),
+        "see which messages fail with mqadmin deadLetters -g GROUP, and why in the members' logs; "
+        "after the fix, use mqadmin resendDeadLetters"};
+  }
+  if (!snapshot.fifo_topic.empty() && !snapshot.concurrent_member.empty()) {
+    return GroupDiagnosis{
+        GroupState::kUnordered,
+        StrCat("not in order: ", snapshot.fifo_topic, " is a FIFO topic, but ", snapshot.concurrent_member,
+               " processes the messages of one key concurrently"),
+        snapshot.concurrent_member_uses_grpc
+            ? "if order matters, run mqadmin updateSubGroup -g GROUP -o true, and restart the members"
+            : "if order matters, use an ordered consumer (Java: MessageListenerOrderly; C++: the option "
+              "ordered, or fifo for a simple consumer)"};
+  }
+  if (snapshot.timer_problem.empty()) return std::nullopt;
+  // Timer messages are not part of the lag, but the application is still waiting for them.
+  return GroupDiagnosis{GroupState::kTimers, StrCat("timer delivery problem: ", snapshot.timer_problem),
+                        snapshot.timer_remedy};
 }
 
 std::optional<GroupDiagnosis> DiagnoseLiteTopics(const GroupSnapshot& snapshot) {
@@ -164,13 +272,19 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
                    "; ", LagPhrase(TotalLag(snapshot))),
             "to enable consumption: mqadmin updateSubGroup -g GROUP -s true, with -b BROKER or -c CLUSTER"};
   }
-  if (snapshot.members == 0 && !snapshot.popping) {
+  if (!snapshot.denial.empty() && (IsOffline(snapshot) || (IsBehind(snapshot) && !MakesProgress(snapshot)))) {
+    return {GroupState::kDenied,
+            StrCat("access denied: ", LagPhrase(TotalLag(snapshot)), "; ", snapshot.denial),
+            "correct the client's credentials, or give its user the right with mqadmin grant --consumer"};
+  }
+  if (IsOffline(snapshot)) {
     const int64_t lag = TotalLag(snapshot);
-    return {GroupState::kOffline,
-            lag > 0 ? StrCat("offline: no member is connected; ", LagPhrase(lag))
-                    : std::string("offline: no member is connected; no lag"),
-            "start a consumer in this group; if one is running, it uses other NameServers or another group "
-            "name, or it connects through a proxy, whose clients are not visible to brokers"};
+    return {
+        GroupState::kOffline,
+        lag > 0 ? StrCat("offline: no member is connected; ", LagPhrase(lag))
+                : std::string("offline: no member is connected; no lag"),
+        "start a consumer in this group; if one is running, it uses other NameServers, another group name "
+        "or no TLS, or it connects through a proxy, whose clients are not visible to brokers"};
   }
   if (!snapshot.duplicate_ids.empty()) {
     return {GroupState::kDuplicateIds,
@@ -211,12 +325,22 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
                    JavaFixed(snapshot.ok_tps, 2), " succeed"),
             "check the members' logs for the cause; mqadmin queryMsgByOffset shows the message at an offset"};
   }
-  GroupDiagnosis diagnosis = DiagnoseLag(snapshot);
-  if (diagnosis.state != GroupState::kHealthy || snapshot.timer_problem.empty()) return diagnosis;
-  // Timer messages are not part of the lag, but the application is still waiting for them.
-  return {GroupState::kTimers,
-          StrCat("timer delivery problem: ", snapshot.timer_problem, "; the members are keeping up"),
-          snapshot.timer_remedy};
+  return DiagnoseLag(snapshot);
+}
+
+// Names the most important problem first.
+GroupDiagnosis DiagnoseWithSideEffects(const GroupSnapshot& snapshot) {
+  GroupDiagnosis diagnosis = DiagnoseFromKnownState(snapshot);
+  if (!snapshot.denial.empty() && diagnosis.state == GroupState::kSlow)
+    StrAppend(diagnosis.text, "; a broker has also denied ", snapshot.denial);
+  auto other = DiagnoseSideEffects(snapshot);
+  if (!other) return diagnosis;
+  if (diagnosis.state == GroupState::kHealthy) {
+    other->text += "; the members are keeping up";
+    return *other;
+  }
+  if (other->state != GroupState::kTimers) StrAppend(diagnosis.text, "; also, ", other->text);
+  return diagnosis;
 }
 
 }  // namespace
@@ -226,6 +350,18 @@ bool PopCovers(const MessageQueue& popped, std::string_view group, const Message
   if (popped.topic == queue.topic) return popped.queue_id < 0 || popped.queue_id == queue.queue_id;
   return queue.topic == PopRetryTopic(popped.topic, group) ||
          queue.topic == PopRetryTopicV2(popped.topic, group);
+}
+
+bool IsOffline(const GroupSnapshot& snapshot) { return snapshot.members == 0 && !snapshot.popping; }
+
+bool IsBehind(const GroupSnapshot& snapshot) { return QueueBehind(snapshot) != nullptr; }
+
+std::string DeadLetterProblem(const GroupSnapshot& snapshot) {
+  if (snapshot.recent_dead_letters < kDeadLettersMin || snapshot.dead_letter_age_ms > kDeadLetterPauseMs)
+    return "";
+  return StrCat(snapshot.recent_dead_letters,
+                " messages have used up their retries in the last hour, the latest ",
+                Seconds(snapshot.dead_letter_age_ms), " s ago");
 }
 
 int64_t LagAgeMs(const GroupSnapshot& snapshot) {
@@ -258,7 +394,7 @@ const GroupQueue* SlowestQueue(const GroupSnapshot& snapshot) {
 }
 
 GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
-  GroupDiagnosis diagnosis = DiagnoseFromKnownState(snapshot);
+  GroupDiagnosis diagnosis = DiagnoseWithSideEffects(snapshot);
   if (const int64_t unclaimed = snapshot.lite ? snapshot.lite->summary.unclaimed_messages : 0; unclaimed > 0)
     StrAppend(diagnosis.text, "; lite topics that await their first subscriber hold ",
               Pluralize(unclaimed, "message"));
@@ -305,6 +441,8 @@ std::string_view GroupStateName(GroupState state) {
       return "disabled";
     case GroupState::kOffline:
       return "offline";
+    case GroupState::kDenied:
+      return "denied";
     case GroupState::kDuplicateIds:
       return "duplicateIds";
     case GroupState::kConflict:
@@ -319,6 +457,8 @@ std::string_view GroupStateName(GroupState state) {
       return "slow";
     case GroupState::kTimers:
       return "timers";
+    case GroupState::kUnordered:
+      return "unordered";
     case GroupState::kUnknown:
       return "unknown";
   }

@@ -53,10 +53,19 @@ struct GroupSnapshot {
   std::string pulling_member{};
   std::string ordered_member{};
   std::string unordered_member{};
+  // One that hands the messages of a queue to its listener concurrently, and whether it uses gRPC.
+  std::string concurrent_member{};
+  bool concurrent_member_uses_grpc = false;
+  std::string fifo_topic{};            // One of its topics whose messages are meant to be consumed in order.
   std::set<std::string> strategies{};  // The names of their allocation strategies.
   double ok_tps = 0;                   // The sum over the listeners of all members.
   double failed_tps = 0;
+  double delivered_tps = 0;  // By the brokers, in the last minute.
   int64_t dead_letters = 0;
+  int64_t recent_dead_letters = 0;          // In the last kRecentDeadLettersMs.
+  int64_t dead_letter_age_ms = INT64_MAX;   // Of the latest one, if it is recent.
+  std::string denial{};                     // See proto::ConsumeStats::denied_consumer.
+  std::vector<std::string> throttled_by{};  // The result of FindThrottling.
   // The lag minus its highest value of 20 to 60 s ago, on the brokers that know both.
   int64_t lag_growth = 0;
   bool lag_growth_unknown = false;  // It matters, but a broker has no history of the group.
@@ -87,6 +96,7 @@ enum class GroupState : uint8_t {
   kHealthy,
   kDisabled,
   kOffline,
+  kDenied,
   kDuplicateIds,
   kConflict,
   kUnassigned,
@@ -94,6 +104,7 @@ enum class GroupState : uint8_t {
   kFailing,
   kSlow,
   kTimers,
+  kUnordered,
   kUnknown
 };
 
@@ -115,6 +126,13 @@ bool PopCovers(const MessageQueue& popped, std::string_view group, const Message
 inline constexpr int64_t kGrowingLagAgeMs = 15'000;
 // A group is slow if a message has waited longer.
 inline constexpr int64_t kSlowMs = 60'000;
+inline constexpr int64_t kRecentDeadLettersMs = 3'600'000;
+
+bool IsOffline(const GroupSnapshot& snapshot);
+// Whether messages have waited too long, other than those that a working group is processing or retrying.
+bool IsBehind(const GroupSnapshot& snapshot);
+// Describes the dead letters of a group that keeps producing them; empty for any other group.
+std::string DeadLetterProblem(const GroupSnapshot& snapshot);
 
 // The age of the oldest unconsumed message; 0 without lag.
 int64_t LagAgeMs(const GroupSnapshot& snapshot);

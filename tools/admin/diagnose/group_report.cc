@@ -10,6 +10,7 @@
 #include "tools/admin/diagnose/group_collector.h"
 #include "tools/admin/diagnose/timer_findings.h"
 #include "tools/admin/query/cluster/properties_view.h"
+#include "tools/admin/query/security/quota_queries.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -73,13 +74,17 @@ Result<GroupReport> ExplainGroup(Cluster& cluster, const std::string& group) {
   auto snapshot = CollectGroupSnapshot(cluster, group);
   if (!snapshot.ok()) return snapshot.status();
   AddRetries(cluster, group, *snapshot);
+  snapshot->throttled_by = FindThrottling(cluster, group);
   const InvisibleMessages invisible = FindInvisible(cluster, *snapshot);
   const auto worst = std::ranges::max_element(invisible.timer_findings, {}, &Finding::severity);
   if (worst != invisible.timer_findings.end()) {
     snapshot->timer_problem = StrCat(worst->where, ": ", worst->what);
     snapshot->timer_remedy = worst->remedy;
   }
-  const GroupDiagnosis diagnosis = DiagnoseGroup(*snapshot);
+  GroupDiagnosis diagnosis = DiagnoseGroup(*snapshot);
+  constexpr std::string_view kPlaceholder = "-g GROUP";
+  if (const size_t at = diagnosis.remedy.find(kPlaceholder); at != std::string::npos)
+    diagnosis.remedy.replace(at, kPlaceholder.size(), StrCat("-g ", ShellWord(group)));
   return GroupReport{group, *std::move(snapshot), invisible, diagnosis};
 }
 
@@ -103,6 +108,7 @@ Json::Members ToJson(const GroupReport& report) {
                            {"lastPullMs", Json::Time(totals.last_pull_ms)},
                            {"lastCommitMs", Json::Time(totals.last_commit_ms)},
                            {"filters", Json::ArrayOf(snapshot.filters)},
+                           {"throttledBy", Json::ArrayOf(snapshot.throttled_by)},
                            {"slowestQueue", totals.slowest_queue},
                            {"queues", Json::ArrayOf(snapshot.queues)}};
   if (snapshot.lite) members.emplace_back("lite", Json::Object(ToJson(*snapshot.lite)));

@@ -23,13 +23,15 @@ class QuietObserver final : public AdminObserver {
  public:
   explicit QuietObserver(const AdminObserver& outer) : outer_(outer) {}
   void Warn(std::string_view) override {}
-  void ReportIncomplete(const std::string&) override {}
+  void ReportIncomplete(const std::string&) override { dropped_any_ = true; }
   void ReportServerFailure(const Status&) override {}
   void ReportProgress(std::string_view) override {}
   bool Interrupted() const override { return outer_.Interrupted(); }
+  bool dropped_any() const { return dropped_any_; }
 
  private:
   const AdminObserver& outer_;
+  bool dropped_any_ = false;
 };
 
 // The lag of the queues that may have an unconsumed message from before `before_ms`: those whose last
@@ -76,11 +78,14 @@ std::vector<std::string> SuspectGroups(Cluster& cluster, const ClusterSnapshot& 
 }
 
 Finding LagFinding(const std::string& group, const GroupSnapshot& snapshot) {
-  const char* cause = !snapshot.disabled_brokers.empty()           ? "; its consumption is disabled"
-                      : snapshot.members == 0 && !snapshot.popping ? "; no member is connected"
-                                                                   : "";
+  const bool abandoned = IsOffline(snapshot) && snapshot.denial.empty();
+  const char* cause = !snapshot.disabled_brokers.empty() ? "; its consumption is disabled"
+                      : abandoned                        ? "; no member is connected"
+                      : !snapshot.denial.empty()         ? "; a consumer is being denied access"
+                                                         : "";
+  // Skipping loses messages, so it is only for a group that may be out of use.
   const MessageQueue& slowest = SlowestQueue(snapshot)->queue;
-  const std::string skip = slowest.queue_id == proto::kAllLiteTopicsQueueId
+  const std::string skip = !abandoned || slowest.queue_id == proto::kAllLiteTopicsQueueId
                                ? ""
                                : StrCat("; if the backlog is not needed: mqadmin skipAccumulatedMessage -g ",
                                         ShellWord(group), " -t ", ShellWord(slowest.topic));
@@ -90,8 +95,6 @@ Finding LagFinding(const std::string& group, const GroupSnapshot& snapshot) {
                  LagAgeMs(snapshot) / 1000, " s", cause),
           StrCat("find the cause: mqadmin why ", ShellWord(group), skip)};
 }
-
-}  // namespace
 
 FindingList FindLaggingGroups(Cluster& cluster, const ClusterSnapshot& snapshot) {
   std::vector<std::string> names = SuspectGroups(cluster, snapshot);
@@ -109,7 +112,7 @@ FindingList FindLaggingGroups(Cluster& cluster, const ClusterSnapshot& snapshot)
   for (size_t i = 0; i < names.size(); ++i) {
     if (!groups[i]) continue;
     GroupSnapshot& group = groups[i]->snapshot;
-    const bool behind = LagIsGrowing(group) || LagAgeMs(group) > kSlowMs;
+    const bool behind = IsBehind(group);
     if (behind || (group.unknown.empty() && !group.lag_growth_unknown)) --unchecked_count;
     if (!behind) continue;
     group.disabled_brokers = DisabledBrokers(quiet, names[i]);
@@ -121,6 +124,45 @@ FindingList FindLaggingGroups(Cluster& cluster, const ClusterSnapshot& snapshot)
                " is not checked; the check covers the ", kExaminedGroupsMax,
                " largest lags, and needs the history of all masters, and Get on each group and its topics"));
   }
+  return findings;
+}
+
+FindingList FindGroupsWithDeadLetters(Cluster& cluster, const ClusterSnapshot& snapshot) {
+  std::map<std::string, GroupSnapshot> groups;
+  proto::ClusterInfo masters;
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    if (broker.id != kMasterId || !broker.probe_status.ok()) continue;
+    masters.broker_addr_table[broker.name].broker_addrs[kMasterId] = broker.address;
+    for (const auto& [topic, config] : broker.topics) {
+      // Other checks cover the brokers' own groups.
+      const std::string_view group = GroupOfRetryOrDlqTopic(topic);
+      if (IsDlqTopic(topic) && !IsSystemGroup(group)) groups.try_emplace(std::string(group));
+    }
+  }
+  SnapshotsByGroup snapshots;
+  for (auto& [name, group] : groups) snapshots[name] = &group;
+  QuietObserver observer(cluster.observer());
+  Cluster quiet(cluster.admin(), observer);
+  AddDeadLetters(quiet, masters, snapshots);
+  if (observer.dropped_any())
+    cluster.observer().ReportIncomplete(
+        "the dead letters of some groups are not checked; this needs Get on each");
+  FindingList findings;
+  for (const auto& [name, group] : groups) {
+    if (const std::string problem = DeadLetterProblem(group); !problem.empty()) {
+      findings.push_back({Severity::kWarning, StrCat("group ", name), StrCat("dead letters: ", problem),
+                          StrCat("see which messages fail: mqadmin deadLetters -g ", ShellWord(name))});
+    }
+  }
+  return findings;
+}
+
+}  // namespace
+
+FindingList ExamineGroups(Cluster& cluster, const ClusterSnapshot& snapshot) {
+  FindingList findings = FindLaggingGroups(cluster, snapshot);
+  for (Finding& finding : FindGroupsWithDeadLetters(cluster, snapshot))
+    findings.push_back(std::move(finding));
   return findings;
 }
 

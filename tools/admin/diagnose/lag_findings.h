@@ -6,8 +6,9 @@
 
 namespace orbitmq::tools {
 
-// Returns a warning for each consumer group whose lag is growing or older than kSlowMs. If some groups cannot
-// be checked, tells the observer so without naming them, because the user may lack the right to read them.
-FindingList FindLaggingGroups(Cluster& cluster, const ClusterSnapshot& snapshot);
+// Returns a warning for each consumer group that is behind, or keeps producing dead letters. If some groups
+// cannot be checked, tells the observer so without naming them, because the user may lack the right to read
+// them.
+FindingList ExamineGroups(Cluster& cluster, const ClusterSnapshot& snapshot);
 
 }  // namespace orbitmq::tools

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/command_codec.h"
 #include "tools/admin/actions/config_change.h"
@@ -12,6 +13,7 @@
 #include "tools/admin/actions/switch_master.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/replica_health.h"
+#include "tools/admin/diagnose/server_versions.h"
 #include "tools/admin/query/cluster/archive_report.h"
 #include "tools/admin/query/cluster/broker_details.h"
 #include "tools/admin/query/cluster/broker_runtime.h"
@@ -34,17 +36,30 @@ Row BrokerRow(BrokerRuntime broker, const ReplicaHealth& replica) {
   return row;
 }
 
+// By address. Empty for Apache's brokers.
+std::map<std::string, std::string> ReleasesOfBrokers(Cluster& cluster, const ClusterSnapshot& snapshot) {
+  std::vector<ServerVersion> servers = ListServers(snapshot);
+  std::erase_if(servers,
+                [](const ServerVersion& server) { return server.kind != ServerVersion::Kind::kBroker; });
+  FetchVersions(cluster, servers);
+  std::map<std::string, std::string> releases;
+  for (const ServerVersion& server : servers) releases[server.address] = server.reported.release;
+  return releases;
+}
+
 Result<std::vector<Row>> LoadBrokers(ApiCall& call) {
   auto seen = call.workspace().known_replicas().Refresh(call.cluster());
   auto snapshot = CollectServers(call.cluster());
   if (!snapshot.ok()) return snapshot.status();
   snapshot->seen_replicas = std::move(seen);
+  std::map<std::string, std::string> releases = ReleasesOfBrokers(call.cluster(), *snapshot);
   std::vector<Row> rows;
   for (const auto& [name, group] : AssessReplicas(*snapshot)) {
     for (const auto& [address, replica] : group.replicas) {
       rows.push_back(
           BrokerRow({.cluster = group.cluster, .broker = name, .address = address, .stats = {}}, replica));
       rows.back().emplace_back("readOnly", group.read_only);
+      rows.back().emplace_back("release", Json::TextOrNull(releases[address]));
     }
   }
   return rows;
@@ -109,6 +124,11 @@ ApiResult PutSetting(ApiCall& call) {
   return Json::Members();
 }
 
+// The groups that clients and tools join by themselves, such as the one that sends traces.
+bool IsInternalClientGroup(const std::string& group) {
+  return IsSystemGroup(group) || IsPredefinedGroup(group) || group.starts_with("_INNER_");
+}
+
 ApiResult GetConnections(ApiCall& call) {
   const auto broker = call.RegisteredBroker();
   if (!broker.ok()) return broker.status();
@@ -119,7 +139,9 @@ ApiResult GetConnections(ApiCall& call) {
   std::vector<Row> rows;
   for (const auto& [producer, group, connection] : **clients) {
     Row& row = rows.emplace_back(ToJson(connection));
-    row.insert(row.end(), {{"role", producer ? "producer" : "consumer"}, {"group", group}});
+    row.insert(row.end(), {{"role", producer ? "producer" : "consumer"},
+                           {"group", group},
+                           {"internal", IsInternalClientGroup(group)}});
   }
   return PageOf(call.parameters(), rows);
 }

@@ -12,6 +12,7 @@
 #include "tools/admin/diagnose/replica_health.h"
 #include "tools/admin/diagnose/server_versions.h"
 #include "tools/admin/query/security/access_queries.h"
+#include "tools/admin/query/security/quota_queries.h"
 #include "tools/console/api/api_call.h"
 
 namespace orbitmq::tools::console {
@@ -135,6 +136,7 @@ ApiResult GetHistory(ApiCall& call) {
 ApiResult GetQuota(ApiCall& call) {
   const auto masters = call.cluster().AllMasters();
   if (!masters.ok()) return masters.status();
+  call.cluster().ReportOmittedGroups();
   std::vector<Json> items;
   for (const auto& [broker, list] : ListQuotas(call.cluster(), *masters)) {
     if (!list.ok() && !AdminConnection::Unreachable(list.status())) return list.status();

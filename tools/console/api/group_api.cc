@@ -9,7 +9,6 @@
 #include "remoting/protocol/command_codec.h"
 #include "tools/admin/actions/group_change.h"
 #include "tools/admin/actions/offset_reset.h"
-#include "tools/admin/actions/quotas.h"
 #include "tools/admin/actions/redelivery.h"
 #include "tools/admin/client/name_checks.h"
 #include "tools/admin/diagnose/group_collector.h"
@@ -17,6 +16,7 @@
 #include "tools/admin/query/cluster/broker_details.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/groups/in_flight.h"
+#include "tools/admin/query/security/quota_queries.h"
 #include "tools/admin/query/topics/inventory.h"
 #include "tools/admin/text/java_text.h"
 #include "tools/admin/text/plural.h"
@@ -66,6 +66,7 @@ ApiResult GetGroups(ApiCall& call) {
 
 Json MembersToJson(Cluster& cluster, const std::string& group) {
   const auto members = ConsumersOfGroup(cluster, group);
+  if (MembersAreUnknown(members.status())) cluster.observer().ReportServerFailure(members.status());
   if (!members.ok()) return Json::Array({});
   return Json::ArrayOf(members->connection_set,
                        [](const auto& member) { return Json::Object(ToJson(member)); });
@@ -88,7 +89,6 @@ ApiResult GetGroup(ApiCall& call) {
   if (!report.ok()) return report.status();
   call.workspace().history().Watch(group, call.cluster().env().clock().WallMillis());
   Json::Members members = ToJson(*report);
-  members.emplace_back("throttledBy", Json::ArrayOf(FindThrottling(call.cluster(), group)));
   members.emplace_back("connections", MembersToJson(call.cluster(), group));
   return members;
 }

@@ -7,6 +7,7 @@
 #include "common/base/base64.h"
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
+#include "common/message/message_id.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
@@ -61,6 +62,7 @@ ApiResult BrowseTopic(ApiCall& call) {
                     .queue_id = parameters.Int32("queueId"),
                     .backwards = start == "newest",
                     .offset = parameters.Integer("offset"),
+                    .body_text = parameters.Text("body"),
                     .count_max = static_cast<size_t>(parameters.Integer("limit").value_or(50))};
   for (const char* name : {"time", "offset"}) {
     if (parameters.Has(name) != (start == name))
@@ -84,7 +86,8 @@ ApiResult BrowseTopic(ApiCall& call) {
   return Json::Members{{"items", Json::ArrayOf(page->messages)},
                        {"cursor", EncodeCursor(page->cursor)},
                        {"more", page->more},
-                       {"scanned", page->scanned}};
+                       {"scanned", page->scanned},
+                       {"remaining", page->remaining}};
 }
 
 // Brokers do not record which producer sends to which topic, but each message names its sender.
@@ -138,6 +141,17 @@ ApiResult SearchTopic(ApiCall& call) {
   }
   return Json::Members{
       {"items", Json::ArrayOf(found, [](const auto& entry) { return Json::Object(ToJson(entry.second)); })}};
+}
+
+ApiResult SearchByOffsetId(ApiCall& call) {
+  const std::string id = call.parameters().Text("q");
+  if (!DecodeOffsetMessageId(id).ok())
+    return UsageError("only an offset id can be found without a topic; name the topic of this id or key");
+  const auto message = FindByOffsetId(call.cluster(), {.topic = "", .cluster = "", .id = id});
+  if (!message.ok()) return message.status();
+  std::vector<MessageSummary> found;
+  if (*message) found.push_back(SummarizeMessage(**message));
+  return Json::Members{{"items", Json::ArrayOf(found)}};
 }
 
 Result<ShownMessage> MessageOfPath(ApiCall& call) {
@@ -329,8 +343,8 @@ std::vector<Route> MessageRoutes() {
        BrowseTopic,
        {ChoiceParameter("start", "newest|oldest|time|offset|tail"), IntParameter("time"),
         IntParameter("offset"), TextParameter("brokerName"), IntParameter("queueId", 0, INT32_MAX),
-        TextParameter("liteTopic"), TextParameter("tag"), TextParameter("sql"), TextParameter("cursor"),
-        IntParameter("limit", 1, 500)}},
+        TextParameter("liteTopic"), TextParameter("tag"), TextParameter("sql"), TextParameter("body"),
+        TextParameter("cursor"), IntParameter("limit", 1, 500)}},
       {"POST",
        "/topics/{topic}/messages",
        kChange,
@@ -344,6 +358,7 @@ std::vector<Route> MessageRoutes() {
         IntParameter("delayMs", 1)}},
       {"GET", "/topics/{topic}/producers", kQuery, GetProducers},
       {"GET", "/topics/{topic}/search", kQuery, SearchTopic, {Required(TextParameter("q"))}},
+      {"GET", "/search", kQuery, SearchByOffsetId, {Required(TextParameter("q"))}},
       {"GET", "/topics/{topic}/messages/{brokerName}/{queueId}/{offset}", kQuery, GetMessage},
       {"GET", "/topics/{topic}/messages/{brokerName}/{queueId}/{offset}/deliveries", kQuery, GetDeliveries},
       {"POST", "/topics/{topic}/messages/{brokerName}/{queueId}/{offset}/resend", kChange, ResendMessage},

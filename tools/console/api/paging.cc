@@ -63,6 +63,11 @@ Json::Members PageOf(const Parameters& parameters, const std::vector<Row>& rows)
     if (wanted.empty() || std::ranges::any_of(row, matches)) selected.push_back(&row);
   }
   if (parameters.Has("sort")) SortRows(parameters, selected);
+  // What belongs to the user's applications comes first, in any order.
+  std::ranges::stable_partition(selected, [](const Row* row) {
+    const auto internal = std::ranges::find(*row, "internal", &Row::value_type::first);
+    return internal == row->end() || internal->second.text() != "true";
+  });
   return {{"items",
            Json::ArrayOf(Window(parameters, selected), [](const Row* row) { return Json::Object(*row); })},
           {"total", selected.size()}};

@@ -24,14 +24,16 @@
 namespace orbitmq::tools::console {
 namespace {
 
-std::vector<Row> TopicRows(Cluster& cluster, const std::vector<std::string>& names) {
-  const std::vector<std::optional<TopicTotals>> totals = SumUpTopics(cluster, names);
+std::vector<Row> TopicRows(ApiCall& call, const LagsByTopic& lags, const std::vector<std::string>& names) {
+  const std::vector<std::optional<TopicTotals>> totals = SumUpTopics(call.cluster(), names);
   std::vector<Row> rows;
   for (size_t i = 0; i < names.size(); ++i) {
     const std::optional<TopicTotals>& sum = totals[i];
     rows.push_back({{"name", names[i]},
                     {"queues", sum ? sum->queues : Json()},
                     {"messages", sum ? sum->messages : Json()},
+                    {"storedBytes", sum ? Json(sum->stored_bytes) : Json()},
+                    {"lag", lags.contains(names[i]) ? lags.at(names[i]) : Json()},
                     {"inPerSecond", sum ? sum->in_per_second : Json()},
                     {"lastWriteMs", Json::Time(sum ? sum->last_write_ms : 0)}});
   }
@@ -58,8 +60,13 @@ ApiResult GetTopics(ApiCall& call) {
   for (const ListedTopic& topic : **topics) {
     if (kind == "all" || kind == kKindNames[static_cast<size_t>(topic.kind)]) names.push_back(topic.name);
   }
+  const auto lags = call.workspace().Cached<LagsByTopic>("topics/lags", call.report(), [&] {
+    auto found = FindLargestLags(call.cluster());
+    if (!found.ok()) call.report().Warn(found.status().Annotate("the lags are unknown").text());
+    return found.ok() ? *std::move(found) : LagsByTopic();
+  });
   return PageOfNames(call, "topics/" + kind, names,
-                     [&](const auto& page) { return TopicRows(call.cluster(), page); });
+                     [&](const auto& page) { return TopicRows(call, **lags, page); });
 }
 
 // The broker's retention time applies to a topic without its own. Reading it needs a right on the cluster.
@@ -282,7 +289,7 @@ std::vector<Route> TopicRoutes() {
   using enum Route::Kind;
   const Parameter cluster = TextParameter("cluster");
   return {{"GET", "/topics", kQuery, GetTopics,
-           ListParameters("name|queues|messages|inPerSecond|lastWriteMs",
+           ListParameters("name|queues|messages|storedBytes|lag|inPerSecond|lastWriteMs",
                           {ChoiceParameter("kind", "application|retry|deadLetter|system|all")})},
           {"GET", "/topics/{topic}", kQuery, GetTopic},
           {"GET",

@@ -67,7 +67,9 @@ void History::SampleBrokers(Cluster& cluster, int64_t now_ms) {
   std::string denial;
   bool extensions = false;
   const auto view = cluster.View();
-  bool partial = !view.ok() || !LostBrokers(*view).empty();
+  bool partial = !view.ok() || !LostBrokers(*view).empty() ||
+                 std::ranges::any_of(view->broker_addr_table,
+                                     [](const auto& group) { return !MasterAddress(group.second); });
   for (const BrokerRuntime& broker : brokers.ok() ? *brokers : std::vector<BrokerRuntime>()) {
     if (broker.status.code() == StatusCode::kPermissionDenied) denial = broker.status.text();
     partial |= broker.id == 0 && !broker.stats;
@@ -102,7 +104,8 @@ void History::SampleTotalLag(Cluster& cluster, int64_t now_ms) {
   if (!masters.ok()) return total_lag_.reset();
   const auto view = cluster.View();
   // A sum without a broker would look as if the lag had dropped.
-  bool complete = view.ok() && (!view->lost_broker_table || view->lost_broker_table->empty());
+  bool complete = view.ok() && (!view->lost_broker_table || view->lost_broker_table->empty()) &&
+                  cluster.TakeGroupsWithoutMaster().empty();
   const auto lists = cluster.admin().CallAll(&net::AdminStub::GetAllConsumeStats, *masters,
                                              proto::GetConsumeStatsInBrokerHeader());
   std::map<std::string, int64_t> lag_by_group;

@@ -19,6 +19,18 @@ const SECTIONS = [
 
 export const brand = () => [h('img', {src: '/assets/logo.svg', alt: '', width: 28, height: 28}), 'OrbitMQ'];
 
+let clusterNames = '';
+
+/** Shows the names of the previous page until the current ones have arrived. */
+function clusterLabel() {
+  const label = h('div.cluster-name.clipped', {title: clusterNames}, clusterNames);
+  request('GET', '/clusters').then(
+    ({items}) => (label.title = label.textContent = clusterNames = items.join(', ')),
+    () => {}, // The page itself reports that the cluster is unavailable.
+  );
+  return label;
+}
+
 async function logOut() {
   await request('DELETE', '/session');
   document.dispatchEvent(new Event('sessionchange'));
@@ -44,6 +56,7 @@ export function frame(content) {
         session.readOnly && badge('info', 'Read-only'),
         h('button.menu', {'aria-label': 'Menu', 'aria-expanded': 'false', onclick: toggleMenu}, icon('menu')),
       ),
+      clusterLabel(),
       h(
         'nav',
         {'aria-label': 'Sections'},

@@ -259,8 +259,8 @@ paths:
       summary: List the topics
       parameters:
       - {$ref: '#/components/parameters/q'}
-      - {name: sort, in: query, schema: {type: string, enum: [name, queues, messages, inPerSecond,
-            lastWriteMs]}}
+      - {name: sort, in: query, schema: {type: string, enum: [name, queues, messages, storedBytes, lag,
+            inPerSecond, lastWriteMs]}}
       - {$ref: '#/components/parameters/order'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
@@ -455,6 +455,8 @@ paths:
       - {name: tag, in: query, schema: {type: string}, description: 'A tag expression, such as a ||
           b.'}
       - {name: sql, in: query, schema: {type: string}, description: An SQL92 filter. It excludes tag.}
+      - {name: body, in: query, schema: {type: string}, description: 'Text that the body must contain,
+          ignoring the case of ASCII letters.'}
       - {name: cursor, in: query, schema: {type: string}, description: 'From the previous response,
           with the same other parameters.'}
       - {$ref: '#/components/parameters/limit'}
@@ -466,12 +468,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, cursor, more, scanned, warnings]
+                required: [items, cursor, more, scanned, remaining, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/MessageSummary'}}
                   cursor: {type: string}
                   more: {type: boolean, description: A page can be short or empty although more follow.}
                   scanned: {type: integer}
+                  remaining: {type: integer, description: The number of messages that are left to scan.}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
     post:
@@ -516,6 +519,25 @@ paths:
     get:
       tags: [Messages]
       summary: Find messages by id, offset id or key
+      parameters:
+      - {name: q, in: query, required: true, schema: {type: string}}
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [items, warnings]
+                properties:
+                  items: {type: array, items: {$ref: '#/components/schemas/MessageSummary'}}
+                  warnings: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
+  /search:
+    get:
+      tags: [Messages]
+      summary: Find a message of any topic by its offset id
       parameters:
       - {name: q, in: query, required: true, schema: {type: string}}
       responses:
@@ -1450,6 +1472,28 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}
         default: {$ref: '#/components/responses/Error'}
+  /audit:
+    get:
+      tags: [Security]
+      summary: Read the audit logs of all brokers, newest first
+      parameters:
+      - {name: q, in: query, schema: {type: string}}
+      - {name: cursor, in: query, schema: {type: string}, description: From the previous response.}
+      - {$ref: '#/components/parameters/limit'}
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [items, cursor, warnings]
+                properties:
+                  items: {type: array, items: {$ref: '#/components/schemas/AuditEvent'}}
+                  cursor: {type: [string, 'null'], description: Null at the end.}
+                  warnings: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
   /brokers/{broker}/audit:
     parameters:
     - {name: broker, in: path, required: true, schema: {type: string}, description: 'host:port'}
@@ -1671,11 +1715,13 @@ components:
     TopicRow:
       type: object
       additionalProperties: false
-      required: [name, queues, messages, inPerSecond, lastWriteMs]
+      required: [name, queues, messages, storedBytes, lag, inPerSecond, lastWriteMs]
       properties:
         name: {type: string}
         queues: {type: [integer, 'null']}
         messages: {type: [integer, 'null']}
+        storedBytes: {type: [integer, 'null'], description: An estimate for one copy.}
+        lag: {type: [integer, 'null'], description: The largest of any group. Null without a group.}
         inPerSecond: {type: [number, 'null']}
         lastWriteMs: {type: [integer, 'null']}
     TopicSettings:
@@ -2008,7 +2054,7 @@ components:
       type: object
       additionalProperties: false
       required: [address, brokerName, cluster, role, inPerSecond, outPerSecond, diskUsedRatio, startedMs,
-        problem, brokerId, version, oldestMessageMs, state, lagBytes, readOnly]
+        problem, brokerId, version, oldestMessageMs, state, lagBytes, readOnly, release]
       properties:
         address: {type: string}
         brokerName: {type: string}
@@ -2017,6 +2063,7 @@ components:
         state: {$ref: '#/components/schemas/ReplicaState'}
         lagBytes: {type: [integer, 'null']}
         readOnly: {type: boolean, description: True while its replica group is drained.}
+        release: {type: [string, 'null'], description: Of OrbitMQ. Null if unknown or for Apache's broker.}
         inPerSecond: {type: [number, 'null']}
         outPerSecond: {type: [number, 'null']}
         diskUsedRatio: {type: [number, 'null']}
@@ -2039,12 +2086,13 @@ components:
     Connection:
       type: object
       additionalProperties: false
-      required: [clientId, address, role, group, language, version]
+      required: [clientId, address, role, group, internal, language, version]
       properties:
         clientId: {type: string}
         address: {type: string}
         role: {type: string, enum: [producer, consumer]}
         group: {type: string}
+        internal: {type: boolean, description: The client has joined this group by itself. Listed last.}
         language: {type: string}
         version: {type: string}
     User:
@@ -2069,9 +2117,10 @@ components:
     AuditEvent:
       type: object
       additionalProperties: false
-      required: [timeMs, droppedBefore, user, address, request, action, resource, result, detail]
+      required: [timeMs, broker, droppedBefore, user, address, request, action, resource, result, detail]
       properties:
         timeMs: {type: [integer, 'null']}
+        broker: {type: string, description: The address of the broker that recorded it.}
         droppedBefore: {type: [integer, 'null']}
         user: {type: string}
         address: {type: string}

@@ -21,6 +21,7 @@ const topic = ({t}) =>
 /** The counterpart of each mqadmin command, given its options and the subject of the remedy. */
 const COMMANDS = {
   createAcl: () => change('Add entry', '/security/acls', ['manageUsers']),
+  deadLetters: ({g}) => view('Show the dead letters', url`/dead-letters/${g}`),
   doctor: () => view('Show the health of the cluster', '/', 'viewCluster'),
   drainBroker: (options, {broker}) =>
     broker &&

@@ -8,8 +8,10 @@ import {get, pageSignal, query, updateQuery} from './router.js';
 import {card, empty, errorNotice, loading, muted, warningList} from './widgets.js';
 
 const PAGE_SIZE = 50;
+// A search that is left alone must not read a whole topic.
+const SCAN_MAX = 100000;
 
-/** A column has a title and cell(row), and optionally `numeric` and a `sort` key. */
+/** A column has a title and cell(row), and optionally `numeric`, `minor` and a `sort` key. */
 export const column = (title, cell, options = {}) => ({title, cell, ...options});
 
 /** A column with the member `key`, formatted as a number. */
@@ -17,17 +19,23 @@ export function numberColumn(title, key, formatter = format.count, options = {})
   return column(title, (row) => formatter(row[key]), {numeric: true, ...options});
 }
 
+/** Narrow screens omit such a column, so that the others need no scrolling. */
+export const minor = (one) => one && {...one, minor: true};
+
+const classesOf = (one) => ['numeric', 'minor'].filter((name) => one[name]).join(' ') || false;
+
 export const actionColumn = (cell) =>
   column(h('span.hidden', {}, 'Changes'), (row) => h('div.actions', {}, cell(row)), {numeric: true});
 
-function headerCell({title, numeric, sort}, sorting) {
+function headerCell(one, sorting) {
+  const {title, numeric, sort} = one;
   const active = sort && sorting?.sort === sort;
   const next = active ? (sorting.order === 'asc' ? 'desc' : 'asc') : numeric ? 'desc' : 'asc';
   return h(
     'th',
     {
       scope: 'col',
-      class: numeric && 'numeric',
+      class: classesOf(one),
       'aria-sort': active && (sorting.order === 'asc' ? 'ascending' : 'descending'),
     },
     sort && sorting ? h('button', {onclick: () => sorting.change({sort, order: next})}, title) : title,
@@ -63,7 +71,7 @@ export function table(label, columns, rows, {whenEmpty, sorting, key} = {}) {
           h(
             'tr',
             {'data-key': key?.(row)},
-            shown.map(({cell, numeric}) => h('td', {class: numeric && 'numeric'}, cell(row))),
+            shown.map((one) => h('td', {class: classesOf(one)}, one.cell(row))),
           ),
         ),
       ),
@@ -165,7 +173,8 @@ export function pagedList({
 /**
  * A list that grows by a page at a time. load(cursor) resolves to items and a cursor, which is null at the
  * end. render(items) draws all items so far. While a filter matches nothing, it keeps searching until the
- * user stops it. The element has the method restart(), which loads the first page again.
+ * user stops it or SCAN_MAX items are scanned. A page can say how many are `remaining`. The
+ * element has the method restart(), which loads the first page again.
  */
 export function growingList(load, render, whenEmpty) {
   const element = h('div.live', {'aria-busy': 'true'}, loading());
@@ -175,6 +184,7 @@ export function growingList(load, render, whenEmpty) {
   const more = async () => {
     const own = (run = {});
     const wanted = items.length + 1;
+    const scannedMax = (last?.scanned ?? 0) + SCAN_MAX;
     error = undefined;
     do {
       if (last) element.redraw();
@@ -184,7 +194,12 @@ export function growingList(load, render, whenEmpty) {
       if (error) break;
       last = {...page, scanned: (last?.scanned ?? 0) + (page.scanned ?? 0)};
       items.push(...page.items);
-    } while (last.cursor !== null && items.length < wanted && !last.warnings?.length);
+    } while (
+      last.cursor !== null &&
+      items.length < wanted &&
+      last.scanned < scannedMax &&
+      !last.warnings?.length
+    );
     stop();
   };
   const stop = () => {
@@ -192,6 +207,7 @@ export function growingList(load, render, whenEmpty) {
     element.removeAttribute('aria-busy');
     element.redraw();
   };
+  const buttonText = () => (run ? 'Stop searching' : items.length > 0 ? 'Load more' : 'Keep searching');
   element.redraw = () =>
     patch(
       element,
@@ -205,9 +221,12 @@ export function growingList(load, render, whenEmpty) {
           muted(
             `${format.count(items.length)} shown`,
             last.scanned > items.length && ` of ${format.count(last.scanned)} scanned`,
+            last.scanned > items.length && last.remaining > 0 && `, ${format.count(last.remaining)} to go`,
           ),
-          last.cursor !== null &&
-            h('button.small', {onclick: run ? stop : more}, run ? 'Stop searching' : 'Load more'),
+          run &&
+            last.remaining > 0 &&
+            h('progress', {max: last.scanned + last.remaining, value: last.scanned, 'aria-label': 'Scanned'}),
+          last.cursor !== null && h('button.small', {onclick: run ? stop : more}, buttonText()),
         ),
     );
   element.restart = () => {

@@ -216,7 +216,7 @@ Status CheckNoReplicaHasBucket(const ArchiveGroup& group) {
             StrCat("nothing was changed: ", address.ToString(),
                    " has a bucket; remove tieredStoreUrl from all replicas and restart them first")};
   }
-  return {};
+  return group.failures.empty() ? Status() : group.failures.front().Annotate("nothing was changed");
 }
 
 std::string_view ArchiveAccessError(const proto::ArchiveReportBody& report) {
@@ -237,7 +237,7 @@ Status CheckNoSlaveFindsTheArchive(const ArchiveGroup& group) {
                                                     " still finds the archive; correct the master's "
                                                     "tieredStoreUrl or credentials, or retry in a minute")};
   }
-  return {};
+  return group.failures.empty() ? Status() : group.failures.front().Annotate("nothing was changed");
 }
 
 void WarnOfDiscardedContent(Session& session, const proto::ArchiveReportBody& report) {

@@ -31,10 +31,19 @@ constexpr std::string_view kConfigKeys[] = {"autoCreateSubscriptionGroup",
                                             "traceTopicEnable",
                                             "useTLS"};
 
+// An export without a replica group would replace the previous, complete one.
+Status CheckEveryGroupHasAMaster(Session& session) {
+  const std::vector<std::string> names = session.cluster().TakeGroupsWithoutMaster();
+  if (names.empty()) return {};
+  return {StatusCode::kUnavailable, StrCat("nothing was exported, because ", Printable(names.front()),
+                                           " has no master; try again later")};
+}
+
 Status RunExportConfigs(Session& session) {
   const std::string cluster = session.args().Text("clusterName");
   const auto masters = session.cluster().MastersOf(cluster);
   if (!masters.ok()) return masters.status();
+  if (Status complete = CheckEveryGroupHasAMaster(session); !complete.ok()) return complete;
   const auto replicas = session.cluster().MastersAndSlavesOf(cluster);
   if (!replicas.ok()) return replicas.status();
   Json::Members configs;
@@ -77,6 +86,7 @@ Json TableJson(const std::map<std::string, Body>& table) {
 Status RunExportMetadata(Session& session) {
   const auto brokers = session.Targets("brokerAddr", "clusterName");
   if (!brokers.ok()) return brokers.status();
+  if (Status complete = CheckEveryGroupHasAMaster(session); !complete.ok()) return complete;
   std::map<std::string, proto::TopicConfig> topics;
   std::map<std::string, proto::SubscriptionGroupConfig> groups;
   for (const Endpoint& broker : *brokers) {

@@ -11,6 +11,7 @@
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/query/cluster/broker_runtime.h"
 #include "tools/admin/query/security/access_queries.h"
+#include "tools/admin/query/security/quota_queries.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {

@@ -7,7 +7,6 @@
 #include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "remoting/stubs/archive_stub.h"
-#include "tools/admin/actions/quotas.h"
 #include "tools/admin/diagnose/group_report.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/text/java_format.h"
@@ -151,19 +150,17 @@ Status RunWhy(Session& session) {
   auto report = ExplainGroup(session.cluster(), words[0]);
   if (!report.ok()) return report.status();
   std::ranges::stable_sort(report->snapshot.queues, std::greater(), &GroupQueue::lag);
-  const std::vector<std::string> throttling = FindThrottling(session.cluster(), words[0]);
   const auto archive_errors = FindArchiveErrors(session.cluster(), report->snapshot.queues);
   Output& out = session.out();
   if (out.json()) {
     out.JsonFields(ToJson(*report));
-    out.JsonField("throttledBy", Json::ArrayOf(throttling));
     out.JsonField("archiveErrors", Json::ArrayOf(archive_errors));
     return {};
   }
   out.Line(StrCat("group ", words[0]));
   out.Line(report->diagnosis.text);
   if (!report->diagnosis.remedy.empty()) out.Line(StrCat("remedy: ", report->diagnosis.remedy));
-  for (const std::string& quota : throttling)
+  for (const std::string& quota : report->snapshot.throttled_by)
     out.Line(StrCat("throttled in the last minute by ", quota, "; raise it with mqadmin updateQuota"));
   for (const std::string& error : archive_errors) out.Line(StrCat("tiered storage: ", error));
   out.Line("");

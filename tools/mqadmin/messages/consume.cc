@@ -84,7 +84,10 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
 Status CheckGroupOffline(Session& session, const std::string& group) {
   const auto members = ConsumersOfGroup(session.cluster(), group);
   if (!members.ok()) {
-    return AdminConnection::Unreachable(members.status()) ? members.status() : Status();
+    if (AdminConnection::Unreachable(members.status())) return members.status();
+    if (MembersAreUnknown(members.status()))
+      session.Warn(members.status().Annotate("cannot check that the group has no members"));
+    return {};
   }
   return {StatusCode::kFailedPrecondition,
           StrCat("group ", group, " has ", Pluralize(std::ssize(members->connection_set), "member"),

@@ -27,8 +27,10 @@ Status ConsumeDirectly(Session& session, const ShownMessage& message) {
   header.client_id = session.args().Text("clientId");
   header.msg_id = message.OffsetId();
   header.topic = std::string(message.view.topic);
-  const Endpoint broker{message.view.store_host.IpText(),
-                        static_cast<uint16_t>(message.view.store_host.port)};
+  // The address in the record is that of a former master, or one that the broker's certificate lacks.
+  Endpoint broker{message.view.store_host.IpText(), static_cast<uint16_t>(message.view.store_host.port)};
+  if (auto view = session.cluster().View(); view.ok())
+    broker = SelectAddress(view->broker_addr_table[message.broker_name]).value_or(broker);
   const auto result = session.Change(StrCat("deliver ", message.Id(), " to ", header.client_id),
                                      &net::AdminStub::ConsumeDirectly, broker, header);
   if (!result.ok()) return result.status();

@@ -300,7 +300,8 @@ Result<Millis> AwaitWritableQueue(Session& session, const std::string& topic) {
   const Status no_master(StatusCode::kUnavailable, StrCat("topic ", topic, " has no master"));
   while (route.ok() && is_electing(*route) && election.ShouldRetry(no_master))
     route = RouteForSending(session.cluster(), topic);
-  if (const auto queues = WritableQueues(session.cluster(), topic); !queues.ok()) return queues.status();
+  if (!route.ok()) return route.status();
+  if (const auto queues = WritableQueues(*route, topic); !queues.ok()) return queues.status();
   return Millis(election.possible() ? ElectionWait::kTimeout : Millis(0));
 }
 

@@ -5,9 +5,11 @@
 
 #include "common/base/strings.h"
 #include "tools/admin/actions/election.h"
+#include "tools/admin/actions/master_balance.h"
 #include "tools/admin/query/cluster/controller_search.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/cluster/replica_groups.h"
+#include "tools/admin/text/plural.h"
 #include "tools/mqadmin/print/controller_view.h"
 #include "tools/mqadmin/print/properties_printer.h"
 #include "tools/mqadmin/session/session.h"
@@ -172,6 +174,37 @@ Status RunElectMaster(Session& session) {
   return ConfirmAndElect(session, plan);
 }
 
+Status RunBalanceMasters(Session& session) {
+  const std::string avoided = session.args().Text("avoid");
+  if (session.args().Has("avoid") && avoided.empty()) return UsageError("option --avoid needs a host");
+  const auto addresses = ChosenControllers(session);
+  if (!addresses.ok()) return addresses.status();
+  const ReplicaGroupFilter filter = ChosenReplicaGroups(session.args());
+  const auto groups = FetchReplicaGroups(session.cluster(), *addresses, filter);
+  const auto moves = groups.ok() ? PlanMasterMoves(groups->replicas_info_table, avoided) : groups.status();
+  if (!moves.ok()) return moves.status();
+  if (moves->empty()) {
+    session.out().Message(avoided.empty() ? "the masters are spread as evenly as the in-sync replicas allow"
+                                          : StrCat("no master is on ", avoided));
+    return {};
+  }
+  if (Status s = session.Confirm(StrCat("move ", Pluralize(std::ssize(*moves), "master"))); !s.ok()) return s;
+  for (const MasterMove& move : *moves) {
+    const auto plan =
+        PlanElection(session.cluster(), *addresses, {move.group, filter.cluster_name}, StrCat(move.to.id));
+    if (!plan.ok()) return plan.status();
+    if (!plan->data_loss.empty())
+      return {StatusCode::kUnavailable, StrCat(move.to.address, " has just left the in-sync set; try again")};
+    if (const auto elected = ApplyElection(session.cluster(), *plan); !elected.ok()) return elected.status();
+    session.ReportSuccess(
+        StrCat("moved the master of ", move.group, " from ", move.from.address, " to ", move.to.address));
+    session.out().Append(
+        "moves",
+        Json::Object({{"brokerName", move.group}, {"from", move.from.address}, {"to", move.to.address}}));
+  }
+  return {};
+}
+
 // Parses the ids and addresses in -b. An empty list is rejected, because it would select the entire group.
 Result<std::vector<std::string>> BrokersToClean(const Arguments& args) {
   std::vector<std::string> brokers;
@@ -292,6 +325,12 @@ constexpr CliOption kElectMaster[] = {
      "with --from, wait this many seconds after an election, while clients refresh their routes"},
     kGroupName,
     kGroupCluster};
+constexpr CliOption kBalanceMasters[] = {
+    kControllers,
+    {"c", "clusterName", ValueKind::kCluster, Need::kOptional,
+     "consider only the replica groups of this cluster"},
+    {"", "avoid", ValueKind::kText, Need::kOptional,
+     "instead, move all masters away from this host, named as in the brokers' addresses"}};
 constexpr CliOption kCleanBrokerMetadata[] = {
     kControllers,
     {"b", "brokerControllerIdsToClean", ValueKind::kText, Need::kOptional,
@@ -317,6 +356,9 @@ constexpr CommandSpec kControllerCommands[] = {
     {"electMaster", "Controllers", "Elect a broker as the master of its replica group", kElectMaster,
      "mqadmin electMaster -bn broker-a -b 10.0.0.2:10911", ServerRequirement::kNameServerOptional,
      RunElectMaster},
+    {"balanceMasters", "Controllers", "Spread the masters evenly over the hosts, or move them off one host",
+     kBalanceMasters, "mqadmin balanceMasters --dry-run", ServerRequirement::kNameServerOptional,
+     RunBalanceMasters},
     {"cleanBrokerMetadata", "Controllers", "Remove decommissioned brokers from the controllers' metadata",
      kCleanBrokerMetadata, "mqadmin cleanBrokerMetadata -bn broker-a -b 3",
      ServerRequirement::kNameServerOptional, RunCleanBrokerMetadata},

@@ -38,7 +38,8 @@ void PrintNextSteps(Output& out, const SecurityDirectory& directory, std::string
       "  4. Create a user for each application with mqadmin createUser and mqadmin grant. Clients need "
       "their\n"
       "     credentials, and TLS with ca.pem.\n"
-      "  5. Lock recovery.credentials away. It works when the cluster's users are unavailable.\n"
+      "  5. Keep this directory private. recovery.credentials works even when the cluster's users are "
+      "unavailable.\n"
       "Secured servers give their metrics only to loopback and to the addresses of --prometheus.\n"));
 }
 

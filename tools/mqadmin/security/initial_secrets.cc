@@ -13,6 +13,7 @@
 #include "tools/mqadmin/cli/contexts.h"
 #include "tools/mqadmin/cli/credentials_file.h"
 #include "tools/mqadmin/print/access_tables.h"
+#include "tools/mqadmin/security/account_options.h"
 #include "tools/mqadmin/security/certificates.h"
 #include "tools/mqadmin/session/session.h"
 
@@ -21,19 +22,6 @@ namespace {
 
 constexpr size_t kPasswordBytes = 16;
 constexpr size_t kCommonNameBytesMax = 64;  // X.509's limit.
-constexpr char kRecoveryCredentials[] = "recovery.credentials";
-
-// Generates the password unless `user` has one.
-Result<ClientCredentials> AddCredentials(SecurityDirectory& directory, std::string file,
-                                         ClientCredentials user) {
-  const auto password = user.secret_key.empty() ? NewSecret(kPasswordBytes) : user.secret_key;
-  if (!password.ok()) return password.status();
-  user.secret_key = *password;
-  const Status added = directory.Add(std::move(file), PropertyLine("access_key", user.access_key) +
-                                                          PropertyLine("secret_key", user.secret_key));
-  if (!added.ok()) return added;
-  return user;
-}
 
 Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& directory,
                                            ClientCredentials user) {
@@ -49,14 +37,17 @@ Result<ClientCredentials> ProvideSuperUser(Session& session, SecurityDirectory& 
     return UsageError(StrCat("option -u/--username: use at most ", kCommonNameBytesMax,
                              " letters, digits, '-', '_' and '.', and no reserved name"));
   }
-  return AddCredentials(directory, "admin.credentials", user);
+  const auto password = user.secret_key.empty() ? NewSecret(kPasswordBytes) : user.secret_key;
+  if (!password.ok()) return password.status();
+  user.secret_key = *password;
+  if (Status added = directory.Add("admin.credentials", CredentialsText(user)); !added.ok()) return added;
+  return user;
 }
 
-// Adds STEM.key and STEM.pem unless they exist. A certificate is renewed by deleting it, which keeps its key.
-Status ProvideCertificate(SecurityDirectory& directory, std::string_view stem, CertificateRequest request) {
+// Adds STEM.pem, and STEM.key unless it exists.
+Status AddCertificate(SecurityDirectory& directory, std::string_view stem, CertificateRequest request) {
   const std::string certificate = StrCat(stem, ".pem");
   const std::string key = StrCat(stem, ".key");
-  if (directory.Exists(certificate)) return {};
   if (!directory.Exists(key)) {
     if (Status added = directory.Add(key, NewPrivateKey()); !added.ok()) return added;
   }
@@ -71,16 +62,18 @@ Status ProvideCertificate(SecurityDirectory& directory, std::string_view stem, C
   return directory.Add(certificate, IssueCertificate(request));
 }
 
-std::string UserOption(const ClientCredentials& user) {
-  return Json::Object({{"username", user.access_key}, {"password", user.secret_key}}).text();
+// A certificate is renewed by deleting it, which keeps its key.
+Status ProvideCertificate(SecurityDirectory& directory, std::string_view stem, CertificateRequest request) {
+  return directory.Exists(StrCat(stem, ".pem")) ? Status()
+                                                : AddCertificate(directory, stem, std::move(request));
 }
 
-std::string ServerConfiguration(const SecurityDirectory& directory, const ClientCredentials& user) {
+std::string ServerConfiguration(const SecurityDirectory& directory, const std::string& initial_user) {
   const std::pair<std::string_view, std::string> settings[] = {
       {"authenticationEnabled", "true"},
       {"authorizationEnabled", "true"},
       {"clusterKeyFile", directory.PathOf("cluster.key")},
-      {"initAuthenticationUser", UserOption(user)},
+      {net::kInitialUserOption.key, initial_user},
       {"tls.server.mode", "enforcing"},
       {"tls.test.mode.enable", "false"},
       {"tls.server.certPath", directory.PathOf("server.pem")},
@@ -89,32 +82,28 @@ std::string ServerConfiguration(const SecurityDirectory& directory, const Client
       {"tls.client.authServer", "true"},
       {"tls.client.trustCertPath", directory.PathOf("ca.pem")}};
   // The empty line keeps this text apart from a last line without a newline when it is appended to a file.
-  std::string text =
-      "\n# Access control and TLS for mqbroker, mqnamesrv and mqcontroller. Contains passwords.\n";
+  std::string text = "\n# Access control and TLS for mqbroker, mqnamesrv and mqcontroller.\n";
   for (const auto& [key, value] : settings) text += PropertyLine(key, value);
   return text;
 }
 
-// Once the configuration has the recovery account, its credentials may be kept elsewhere.
 Status ProvideConfiguration(Session& session, SecurityDirectory& directory, const ClientCredentials& admin) {
-  const bool exists = directory.Exists("server.conf");
-  if (exists) {
-    const auto text = directory.Read("server.conf");
-    if (!text.ok() || ParseProperties(*text).contains("recoveryUser")) return text.status();
-    session.Warn(StrCat(
-        "server.conf has no recovery account; append ", directory.PathOf("recovery.conf"),
-        " to it and to the configuration file of every server, and restart the servers one at a time"));
-    if (directory.Exists("recovery.conf")) return {};
-  }
   const auto recovery =
-      directory.Exists(kRecoveryCredentials)
-          ? ReadCredentialsFile(session.env().files(), directory.PathOf(kRecoveryCredentials))
-          : AddCredentials(directory, kRecoveryCredentials,
-                           {.access_key = admin.access_key == "recovery" ? "recovery2" : "recovery"});
-  if (!recovery.ok()) return recovery.status();
-  const std::string line = PropertyLine("recoveryUser", UserOption(*recovery));
-  if (exists) return directory.Add("recovery.conf", StrCat("\n", line));
-  return directory.Add("server.conf", ServerConfiguration(directory, admin) + line);
+      AccountValue(directory, net::kRecoveryUserOption,
+                   {.access_key = admin.access_key == "recovery" ? "recovery2" : "recovery"});
+  const auto initial = AccountValue(directory, net::kInitialUserOption, admin);
+  if (!recovery.ok() || !initial.ok()) return recovery.ok() ? initial.status() : recovery.status();
+  const std::string line = PropertyLine(net::kRecoveryUserOption.key, *recovery);
+  if (!directory.Exists("server.conf"))
+    return directory.Add("server.conf", ServerConfiguration(directory, *initial) + line);
+  if (Status s = UpdateAdminOption(directory, "server.conf", net::kInitialUserOption, admin); !s.ok())
+    return s;
+  const auto text = directory.Read("server.conf");
+  if (!text.ok() || ParseProperties(*text).contains("recoveryUser")) return text.status();
+  session.Warn(
+      StrCat("server.conf has no recovery account; append ", directory.PathOf("recovery.conf"),
+             " to it and to the configuration file of every server, and restart the servers one at a time"));
+  return directory.Exists("recovery.conf") ? Status() : directory.Add("recovery.conf", StrCat("\n", line));
 }
 
 Status AllowPrometheus(const Arguments& args, SecurityDirectory& directory) {
@@ -193,31 +182,35 @@ Status ProvideSharedSecrets(Session& session, SecurityDirectory& directory,
   if (status.ok() && !directory.Exists("cluster.key"))
     status = directory.Add("cluster.key", NewSecret(kClusterKeyBytes));
   if (status.ok()) status = ProvideConfiguration(session, directory, *user);
+  if (status.ok()) status = UpdateRecoveryCredentials(directory);
   return status.ok() ? AllowPrometheus(session.args(), directory) : status;
 }
 
 Status ProvideServerCertificate(Session& session, SecurityDirectory& directory, std::string_view stem,
                                 std::vector<std::string> hosts) {
   const std::string name = StrCat(stem, ".pem");
-  if (!directory.Exists(name)) {
-    for (const char* local : {"127.0.0.1", "localhost"}) {
-      if (std::ranges::find(hosts, local) == hosts.end()) hosts.emplace_back(local);
+  const auto add_hosts = [&hosts](const std::vector<std::string>& more) {
+    for (const std::string& host : more) {
+      if (std::ranges::count(hosts, host) == 0) hosts.push_back(host);
     }
-    return ProvideCertificate(directory, stem,
-                              {.use = CertificateUse::kServer,
-                               .common_name = "OrbitMQ server",
-                               .hosts = std::move(hosts),
-                               .now_ms = session.env().clock().WallMillis()});
+  };
+  if (directory.Exists(name)) {
+    if (Status present = directory.CheckNotLost("ca.pem", name); !present.ok()) return present;
+    if (Status present = directory.CheckNotLost(StrCat(stem, ".key"), name); !present.ok()) return present;
+    const auto certificate = directory.Read(name);
+    if (!certificate.ok()) return certificate.status();
+    if (HostsMissingFrom(*certificate, hosts).empty()) return {};
+    // Clients may still use the other names.
+    const auto previous = RenewalOf(*certificate);
+    if (!previous.ok()) return previous.status().Annotate(directory.PathOf(name));
+    add_hosts(previous->hosts);
   }
-  if (Status present = directory.CheckNotLost("ca.pem", name); !present.ok()) return present;
-  if (Status present = directory.CheckNotLost(StrCat(stem, ".key"), name); !present.ok()) return present;
-  const auto certificate = directory.Read(name);
-  if (!certificate.ok()) return certificate.status();
-  const std::vector<std::string> missing = HostsMissingFrom(*certificate, std::move(hosts));
-  if (missing.empty()) return {};
-  return {StatusCode::kFailedPrecondition,
-          StrCat(directory.PathOf(name), " is not valid for ", Join(missing, ", "),
-                 "; delete it and run this command again with all hosts")};
+  add_hosts({"127.0.0.1", "localhost"});
+  return AddCertificate(directory, stem,
+                        {.use = CertificateUse::kServer,
+                         .common_name = StrCat("OrbitMQ ", FileNameOf(std::string(stem))),
+                         .hosts = std::move(hosts),
+                         .now_ms = session.env().clock().WallMillis()});
 }
 
 Result<std::string> SaveWithContext(Session& session, const SecurityDirectory& directory,

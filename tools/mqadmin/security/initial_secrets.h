@@ -22,7 +22,8 @@ inline constexpr CliOption kPrometheusOption{"", "prometheus", ValueKind::kText,
 Status ProvideSharedSecrets(Session& session, SecurityDirectory& directory,
                             const ClientCredentials& existing_admin = {});
 
-// Adds STEM.key and STEM.pem for `hosts` and loopback. Fails if an existing certificate lacks one of `hosts`.
+// Adds STEM.key and STEM.pem for `hosts` and loopback. An existing certificate that lacks one of `hosts` is
+// issued again, with its key and its other hosts.
 Status ProvideServerCertificate(Session& session, SecurityDirectory& directory, std::string_view stem,
                                 std::vector<std::string> hosts);
 

@@ -79,7 +79,9 @@ Status CheckServersAreReady(Session& session, const RotationStep& step) {
   session.out().TableHeader(kTable);
   int64_t unready_count = 0;
   for (const auto& [address, kind] : *servers) {
-    if (std::ranges::count(skipped, address) > 0) {
+    const Result<Endpoint> server = ParseEndpoint(address);
+    if (std::ranges::count(skipped, address) > 0 ||
+        (server.ok() && std::ranges::count(skipped, server->host) > 0)) {
       session.out().Row(kTable, {kind, address, "skipped"});
       continue;
     }
@@ -100,6 +102,29 @@ Status CheckServersAreReady(Session& session, const RotationStep& step) {
              "a server that is gone or is Apache's")};
 }
 
+// Anyone with the old key and a replica's files, or a backup, can read these users' passwords.
+void ListExposedUsers(Session& session) {
+  const auto masters = session.cluster().AllMasters();
+  Status status = masters.status();
+  std::set<std::string> names;
+  if (masters.ok()) {
+    for (const auto& users : session.admin().CallAll(&net::AuthStub::ListUsers, *masters, std::string())) {
+      if (!users.ok()) {
+        status = users.status();
+        continue;
+      }
+      for (const proto::UserInfo& user : *users) names.insert(user.username);
+    }
+  }
+  if (!status.ok()) session.ReportIncomplete(StrCat("some users may be missing: ", status.text()));
+  session.out().JsonField("exposedUsers", Json::ArrayOf(names));
+  session.out().Line(
+      "\nThe old key decrypts the passwords of these users. If it has leaked, change them, and delete any "
+      "user\n"
+      "that you did not create:");
+  for (const std::string& name : names) session.out().Line(StrCat("  ", name));
+}
+
 Status FinishRotation(Session& session, const SecurityDirectory& directory, const RotationStep& step) {
   for (const std::string& name : step.obsolete) {
     if (!directory.Exists(name)) continue;
@@ -109,6 +134,7 @@ Status FinishRotation(Session& session, const SecurityDirectory& directory, cons
     session.out().Message(StrCat(session.dry_run() ? "would delete " : "deleted ", path));
   }
   session.ReportSuccess("the rotation is complete; back up the directory");
+  if (session.args().Has("cluster-key")) ListExposedUsers(session);
   return {};
 }
 
@@ -121,6 +147,8 @@ Status TakeRotationStep(Session& session, const SecurityDirectory& directory, co
   session.out().Line(StrCat(
       "\nNext:\n  - Copy ", Join(step.for_servers, " and "), " to every server",
       directory.Exists("deploy.sh") ? StrCat(": sh ", ShellWord(directory.PathOf("deploy.sh"))) : "."));
+  if (!directory.AddedUnder("recovery.credentials").empty())
+    session.out().Line("  - Replace your copies of recovery.credentials, which has a new password.");
   if (!step.for_clients.empty()) session.out().Line(StrCat("  - ", step.for_clients));
   session.out().Line("  - Then run this command again.");
   return {};
@@ -144,7 +172,7 @@ constexpr CliOption kRotateSecrets[] = {
     {"", "cluster-key", ValueKind::kFlag, Need::kOneOf, "rotate the cluster key"},
     {"", "ca", ValueKind::kFlag, Need::kOneOf, "rotate the CA, the certificates and their private keys"},
     {"", "skip", ValueKind::kText, Need::kOptional,
-     "comma-separated addresses of servers that need not have the previous step"}};
+     "comma-separated hosts, or addresses of servers, that need not have the previous step"}};
 
 constexpr CommandSpec kRotateSecretsCommands[] = {
     {"rotateSecrets", kAccessCategory, "Take the next step in replacing the cluster key or the CA",

@@ -7,6 +7,7 @@
 #include "common/base/strings.h"
 #include "remoting/access/cluster_key.h"
 #include "tools/admin/diagnose/secret_findings.h"
+#include "tools/mqadmin/security/account_options.h"
 #include "tools/mqadmin/security/certificates.h"
 
 namespace orbitmq::tools {
@@ -98,7 +99,10 @@ Status ReissueCertificates(SecurityDirectory& directory, const std::string& auth
   const auto hosts = directory.Hosts();
   if (!hosts.ok()) return hosts.status();
   std::vector<std::string> stems;
-  for (const std::string& host : *hosts) stems.push_back(HostFile(host, "server"));
+  for (const std::string& host : *hosts) {
+    stems.push_back(HostFile(host, "server"));
+    if (directory.Exists(HostFile(host, "console.pem"))) stems.push_back(HostFile(host, "console"));
+  }
   if (hosts->empty() || directory.Exists("server.pem")) stems.emplace_back("server");
   stems.emplace_back("admin");
   for (const std::string& stem : stems) {
@@ -147,6 +151,7 @@ Result<RotationStep> PlanKeyRotation(SecurityDirectory& directory) {
   step.for_servers = {"cluster.key"};
   Status status = AddWithHostCopies(directory, "cluster.key", net::RenderKeyFile(*keys));
   if (status.ok()) status = ReadAndParse(directory, "cluster.key", net::ParseKeyFile).status();
+  if (status.ok()) status = UpdateRecoveryCredentials(directory);
   if (!status.ok()) return status;
   return step;
 }

@@ -45,7 +45,12 @@ Status Session::RunCommand() {
     if (!name.ok()) return name.status();
     deps_.arguments.SupplyCluster(*std::move(name));
   }
-  return command().run(*this);
+  const Status status = command().run(*this);
+  // Without this, a result or a change that has missed a replica group would look complete.
+  const bool looks_complete = incomplete_.empty() && server_failure_.ok();
+  if (looks_complete && (status.ok() || status.code() == StatusCode::kNotFound))
+    cluster_.ReportOmittedGroups();
+  return status;
 }
 
 bool Session::Wait(Duration span) {

@@ -14,6 +14,9 @@ inline constexpr char kBrokerOptionsFile[] = "all-brokers.conf";
 
 // The cluster's own NameServers, as in namesrvAddr.
 std::string NameServerList(const ClusterLayout& layout);
+std::vector<std::string> ConsoleUrls(const ClusterLayout& layout);
+// A sentence that gives the address for gRPC clients, or says how to get one.
+std::string GrpcAddressAdvice(const ClusterLayout& layout);
 
 // The text with which all-brokers.conf or all-namesrvs.conf starts.
 std::string DefaultOptions(std::string_view file, const ClusterLayout& layout);

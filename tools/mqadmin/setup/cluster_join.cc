@@ -10,6 +10,7 @@
 #include "common/config/config.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/mqadmin/cli/credentials_file.h"
+#include "tools/mqadmin/security/account_options.h"
 #include "tools/mqadmin/setup/cluster_files.h"
 
 namespace orbitmq::tools::setup {
@@ -110,10 +111,10 @@ Status AdoptJoinedOptions(SecurityDirectory& directory, const ClusterLayout& lay
     shared_changes.insert(shared_changes.end(),
                           {{"authenticationEnabled", "false", ""}, {"authorizationEnabled", "false", ""}});
   } else {
-    const Json admin =
-        Json::Object({{"accessKey", joined.admin.access_key}, {"secretKey", joined.admin.secret_key}});
+    const auto admin = AccountValue(directory, net::kInnerCredentialsOption, joined.admin);
+    if (!admin.ok()) return admin.status();
     StrAppend(options, "# For reading from Apache's brokers. Delete this line once they are gone.\n",
-              RenderSetting("innerClientAuthenticationCredentials", admin.text()));
+              RenderSetting(net::kInnerCredentialsOption.key, *admin));
   }
   if (Status added = directory.Add(kBrokerOptionsFile, options); !added.ok()) return added;
   const auto shared = directory.Read("server.conf");

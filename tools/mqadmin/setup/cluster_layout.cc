@@ -35,7 +35,8 @@ Status CheckHosts(const std::vector<std::string>& hosts) {
 
 // A name becomes a key of the layout, a file name and the instance of a systemd unit.
 Status CheckReplicaGroupName(const std::string& name) {
-  constexpr std::string_view kReserved[] = {"hosts", "controllers", "join", "namesrv", "controller"};
+  constexpr std::string_view kReserved[] = {"hosts",   "controllers", "join",      "shared-name",
+                                            "console", "namesrv",     "controller"};
   const std::string lower = AsciiLower(name);
   if (!name.empty() && name.size() <= kGroupNameBytesMax && lower.front() >= 'a' && lower.front() <= 'z' &&
       lower.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") == std::string::npos &&
@@ -125,8 +126,13 @@ Status ParseLayoutEntry(const ConfigEntry& entry, ClusterLayout& layout) {
     layout.joined_name_servers = entry.value;
     return ParseEndpoints(entry.value).status();
   }
+  if (entry.key == "shared-name" && layout.shared_name.empty()) return layout.SetSharedName(entry.value);
   std::vector<std::string> hosts;
   for (const std::string_view host : Split(entry.value, ',')) hosts.push_back(AsciiLower(Trim(host)));
+  if (entry.key == "console" && layout.consoles.empty()) {
+    layout.consoles = std::move(hosts);  // Parse checks them once it knows the servers.
+    return {};
+  }
   if (Status valid = CheckHosts(hosts); !valid.ok()) return valid;
   if (hosts.size() < kReplicaCount) return UsageError("list at least three hosts");
   if (entry.key == "hosts" && layout.hosts.empty()) {
@@ -142,7 +148,9 @@ Status ParseLayoutEntry(const ConfigEntry& entry, ClusterLayout& layout) {
     layout.controllers = std::move(hosts);
   } else if (!CheckReplicaGroupName(entry.key).ok() ||
              !layout.groups.emplace(entry.key, std::move(hosts)).second) {
-    return UsageError("expected hosts, controllers, join, or a replica group's name, each at most once");
+    return UsageError(
+        "expected hosts, controllers, join, shared-name, console, or a replica group's name, each at most "
+        "once");
   }
   return {};
 }
@@ -160,6 +168,8 @@ Result<ClusterLayout> ClusterLayout::Parse(std::string_view text, std::string_vi
     return UsageError(StrCat(path, " lacks the controllers or the replica groups; restore it"));
   if (layout.groups.size() > kGroupCountMax)
     return UsageError(StrCat(path, " has more than ", kGroupCountMax, " replica groups"));
+  if (Status valid = layout.SetConsoles(layout.consoles); !valid.ok())
+    return valid.Annotate(StrCat(path, ": console"));
   AssignPortOffsets(layout);
   return layout;
 }
@@ -173,6 +183,8 @@ std::string ClusterLayout::Render() const {
     if (const int offset = port_offsets.at(name); offset != UsualPortOffset(name))
       StrAppend(text, name, kPortSuffix, "=", kFirstBrokerPort + offset, "\n");
   }
+  if (!shared_name.empty()) StrAppend(text, "shared-name=", shared_name, "\n");
+  if (!consoles.empty()) StrAppend(text, "console=", Join(consoles, ","), "\n");
   if (!joined_name_servers.empty()) {
     StrAppend(
         text,
@@ -206,6 +218,27 @@ Status ClusterLayout::Extend(std::vector<std::string> more_hosts,
     groups.emplace(name, std::move(replicas));
   }
   AssignPortOffsets(*this);
+  return {};
+}
+
+Status ClusterLayout::SetSharedName(std::string_view name) {
+  std::string lower = AsciiLower(name);
+  if (Status valid = CheckHosts({lower}); !valid.ok()) return valid;
+  if (std::ranges::count(hosts, lower) > 0)
+    return UsageError(StrCat(lower, " is one of the hosts; choose a name that leads to several of them"));
+  shared_name = std::move(lower);
+  return {};
+}
+
+Status ClusterLayout::SetConsoles(std::vector<std::string> console_hosts) {
+  for (std::string& host : console_hosts) {
+    host = AsciiLower(host);
+    if (ServersOf(host).empty())
+      return UsageError(
+          StrCat("'", Printable(host), "' is not a host that runs one of the cluster's servers"));
+  }
+  if (Status valid = CheckHosts(console_hosts); !valid.ok()) return valid;
+  consoles = std::move(console_hosts);
   return {};
 }
 

@@ -24,6 +24,8 @@ struct ClusterLayout {
   std::map<std::string, int> port_offsets{};
   std::string
       joined_name_servers{};  // Those of the existing cluster that the groups join, as in namesrvAddr.
+  std::string shared_name{};  // In every certificate, besides the host's own. May be empty.
+  std::vector<std::string> consoles{};  // The hosts that serve the console. Each has a server.
 
   // Errors are kInvalidArgument, and name `path`.
   static Result<ClusterLayout> Parse(std::string_view text, std::string_view path);
@@ -33,6 +35,10 @@ struct ClusterLayout {
   // brokers. `wanted_groups` has their names, or their total number, or nothing to keep those that exist.
   // Errors are kInvalidArgument, and name the command's option.
   Status Extend(std::vector<std::string> more_hosts, const std::vector<std::string>& wanted_groups);
+
+  // Errors are kInvalidArgument.
+  Status SetSharedName(std::string_view name);
+  Status SetConsoles(std::vector<std::string> console_hosts);
 
   // "namesrv" and the names of the groups, as far as `host` runs them.
   std::vector<std::string> ServersOf(const std::string& host) const;

@@ -68,6 +68,13 @@ Status ProvideLayoutAndSecrets(Session& session, SecurityDirectory& directory, s
   if (session.args().Has("groups") && groups.empty())
     return UsageError("option --groups needs a number or names");
   Status status = layout.Extend(ListOption(session.args(), "host"), groups);
+  if (status.ok() && session.args().Has("shared-name"))
+    status = layout.SetSharedName(session.args().Text("shared-name")).Annotate("option --shared-name");
+  if (status.ok() && session.args().Has("console")) {
+    std::vector<std::string> hosts = ListOption(session.args(), "console");
+    status = hosts.empty() ? UsageError("option --console needs a host")
+                           : layout.SetConsoles(std::move(hosts)).Annotate("option --console");
+  }
   if (status.ok())
     status = ProvideSharedSecrets(session, directory, joined ? joined->admin : ClientCredentials());
   if (status.ok() && joined) status = setup::AdoptJoinedOptions(directory, layout, *joined);
@@ -107,14 +114,19 @@ Status InitCluster(Session& session) {
   std::string deploy = StrCat("sh ", ShellWord(directory.PathOf("deploy.sh")));
   for (const std::string& host : changed) StrAppend(deploy, " ", ShellWord(host));
   out.Line(StrCat("\nNext:\n  ", deploy));
+  if (previous_count > 0) out.Line(StrCat("  sh ", ShellWord(directory.PathOf("restart.sh"))));
   out.Line(StrCat("  mqadmin doctor ", *connection_options));
+  if (previous_count == 0 || session.args().Has("shared-name")) out.Line(setup::GrpcAddressAdvice(*layout));
+  if (session.args().Has("console"))
+    out.Line(StrCat("The console will be at ", Join(setup::ConsoleUrls(*layout), " and "),
+                    ". Its hosts need the package orbitmq-tools."));
   if (previous_count == 0 && !joined.empty())
     out.Line(
         "If the existing cluster has access control, copy its accounts with mqadmin importAcl -b BROKER.");
   if ((previous_count > 0 || !joined.empty()) && std::ssize(layout->groups) > previous_count)
     out.Line("Then put topics on each new replica group with mqadmin extendTopics.");
   if (previous_count > 0 && *bucket && !had_bucket)
-    out.Line("Then restart the brokers one at a time. Tiered storage needs level 2 in mqadmin formatLevel.");
+    out.Line("Tiered storage needs level 2 in mqadmin formatLevel.");
   if (!directory.AddedUnder("prometheus/").empty())
     out.Line(StrCat("Give Prometheus the files in ", directory.PathOf("prometheus"), "."));
   out.Line(StrCat("Back up ", *path, ", and keep it private."));
@@ -137,6 +149,11 @@ constexpr CliOption kInitCluster[] = {
     {"", "bucket", ValueKind::kText, Need::kOptional,
      "s3:// address for tiered storage and daily backups; the access key is taken from the AWS_* variables "
      "or the credentials file (default: unchanged, or none)"},
+    {"", "shared-name", ValueKind::kText, Need::kOptional,
+     "DNS name, or a load balancer's address, to add to every certificate; gRPC clients need it to survive "
+     "the loss of a host (default: unchanged, or none)"},
+    {"", "console", ValueKind::kText, Need::kOptional,
+     "comma-separated hosts that serve the web console on port 8443 (default: unchanged, or none)"},
     kPrometheusOption,
     kSuperUserOption,
     {"", "no-context", ValueKind::kFlag, Need::kOptional,

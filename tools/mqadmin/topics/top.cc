@@ -4,6 +4,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "tools/admin/query/topics/topic_view.h"
 #include "tools/admin/query/topics/traffic.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
@@ -37,7 +38,7 @@ Result<std::vector<BusyRow>> CollectRows(Session& session) {
   std::vector<BusyRow> rows;
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic) || IsDlqTopic(topic)) continue;
-    if (IsSystemTopic(topic) && session.out().for_people()) continue;
+    if (IsInternalTopic(topic) && session.out().for_people()) continue;
     const auto traffic = TrafficOfTopic(session.cluster(), topic);
     if (AdminConnection::Unreachable(traffic.status())) return traffic.status();
     if (!traffic.ok()) continue;  // The topic has since been deleted, or has no broker.

@@ -154,8 +154,10 @@ Status RunUpdateTopicPerm(Session& session) {
   if (!targets.ok()) return targets.status();
   std::string broker_name;
   if (session.args().Has("brokerAddr")) {
+    const Endpoint advertised = session.cluster().AdvertisedAddressOf(targets->front());
     for (const proto::BrokerData& broker : route->broker_datas) {
-      if (MasterAddress(broker) == targets->front()) broker_name = broker.broker_name;
+      const auto master = MasterAddress(broker);
+      if (master == targets->front() || master == advertised) broker_name = broker.broker_name;
     }
     if (broker_name.empty()) {
       return {StatusCode::kNotFound, "updateTopicPerm error broker not exit or broker is not master!"};

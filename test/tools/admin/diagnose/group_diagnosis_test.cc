@@ -179,64 +179,141 @@ TEST(Why, GroupPopsWithoutHeartbeats_IsNotOffline) {
   EXPECT_EQ(DiagnoseGroup(snapshot).text, "healthy: lag is 3 messages, all recent");
 }
 
-TEST(Why, EveryProblem_IsReportedWithRemedy) {
-  const auto expect = [](const GroupSnapshot& snapshot, GroupState state, std::string_view text) {
+void SetBacklog(GroupQueue& queue, int64_t lag, int64_t in_flight = 0) {
+  queue.lag = lag;
+  queue.in_flight = in_flight;
+  queue.waited_ms = 90'000;
+}
+void SetBacklogEverywhere(GroupSnapshot& group, int64_t lag = 500, int64_t in_flight = 0) {
+  for (GroupQueue& queue : group.queues) SetBacklog(queue, lag, in_flight);
+}
+void SetMembers(GroupSnapshot& group, size_t count) { group.members = group.responding_members = count; }
+void SetPopping(GroupSnapshot& group, double delivered_tps) {
+  group.popping = true;
+  group.delivered_tps = delivered_tps;
+  for (GroupQueue& queue : group.queues) queue.popped = true;
+}
+void SetDeadLetters(GroupSnapshot& group, int64_t count, int64_t age_ms) {
+  group.dead_letters = 1000;
+  group.recent_dead_letters = count;
+  group.dead_letter_age_ms = age_ms;
+}
+
+struct Cause {
+  const char* name;
+  void (*apply)(GroupSnapshot& healthy);
+  GroupState state;
+  std::string_view text{};    // A part of the diagnosis.
+  std::string_view remedy{};  // How the remedy begins.
+};
+using enum GroupState;
+
+// clang-format off
+const Cause kCauses[] = {
+    // Groups that work.
+    {"old dead letters", [](auto& g) { SetDeadLetters(g, 50, 900'000); }, kHealthy},
+    {"one dead letter", [](auto& g) { SetDeadLetters(g, 1, 1000); }, kHealthy},
+    {"FIFO topic in order", [](auto& g) { g.fifo_topic = "T"; g.ordered_member = "a"; }, kHealthy},
+    {"normal topic without order", [](auto& g) { g.concurrent_member = "a"; }, kHealthy},
+    {"a stranger is denied", [](auto& g) { g.denial = "user x"; }, kHealthy},
+    {"pop group retries a message while it keeps up",
+     [](auto& g) { SetPopping(g, 5); SetBacklog(g.queues[0], 4, 1); g.queues[0].acknowledged_later = 400; },
+     kHealthy, "waits for a retry"},
+    {"pop group works on long jobs",
+     [](auto& g) { SetPopping(g, 0); SetBacklogEverywhere(g, 10, 10); }, kHealthy, "is being processed"},
+    {"an unresponsive member may own the queue",
+     [](auto& g) { g.queues[0].owner = ""; g.queues[0].lag = 1; g.responding_members = 1; }, kHealthy},
+
+    // Groups that do not consume.
+    {"idle and offline", [](auto& g) { SetMembers(g, 0); },
+     kOffline, "offline: no member is connected; no lag", "start a consumer"},
+    {"offline", [](auto& g) { SetMembers(g, 0); g.queues[0].lag = 7; },
+     kOffline, "offline: no member is connected; lag is 7 messages", "start a consumer"},
+    {"denied", [](auto& g) { SetMembers(g, 0); g.denial = "user billing at 10.0.0.7"; },
+     kDenied, "user billing at 10.0.0.7", "correct the client's credentials"},
+    {"connected, but denied its topic", [](auto& g) { SetBacklogEverywhere(g); g.denial = "user billing"; },
+     kDenied, "access denied", "correct the client's credentials"},
+    {"disabled", [](auto& g) { g.disabled_brokers = {"a:1", "b:1"}; g.queues[0].lag = 7; },
+     kDisabled, "consumeEnable=false on a:1, b:1; lag is 7 messages", "to enable consumption"},
+    {"blocked listener", [](auto& g) { g.queues[1].cached = 4; g.queues[1].idle_ms = 61'000; },
+     kStuck, "T queue 1 of b; client-1 holds 4 messages and has consumed none for 61 s", "find where"},
+    {"listeners block on their first messages",
+     [](auto& g) {
+       SetBacklogEverywhere(g);
+       for (GroupQueue& queue : g.queues) { queue.committed = false; queue.cached = 300; }
+     },
+     kStuck, "lag is 1000 messages; the listeners hold 600 of them and have never completed one",
+     "if the group"},
+    {"pop group holds up others", [](auto& g) { SetPopping(g, 0); SetBacklog(g.queues[0], 40, 32); },
+     kStuck, "not acknowledged", "the message is waiting"},
+    {"pop group never acknowledges",
+     [](auto& g) { SetPopping(g, 0); SetBacklog(g.queues[0], 1, 1); g.queues[0].waited_ms = 1'000'000; },
+     kStuck, "not acknowledged", "the message is waiting"},
+
+    // Misconfigured groups.
+    {"duplicate ids", [](auto& g) { g.duplicate_ids = {"172.17.0.2@1"}; },
+     kDuplicateIds, "several members use 172.17.0.2@1", "give each member a unique"},
+    {"different subscriptions", [](auto& g) { g.same_subscriptions = false; },
+     kConflict, "subscription conflict", "subscribe every member"},
+    {"unassigned queue", [](auto& g) { g.queues[0].owner = ""; g.queues[0].lag = 1; },
+     kUnassigned, "unassigned queue: T queue 0 of b", "wait for the next rebalance"},
+    {"FIFO topic with a concurrent listener", [](auto& g) { g.fifo_topic = "T"; g.concurrent_member = "a"; },
+     kUnordered, "T is a FIFO topic, but a processes", "if order matters, use an ordered consumer"},
+    {"FIFO topic in an ordinary gRPC group",
+     [](auto& g) { g.fifo_topic = "T"; g.concurrent_member = "a"; g.concurrent_member_uses_grpc = true; },
+     kUnordered, "not in order", "if order matters, run mqadmin updateSubGroup -g GROUP -o true"},
+
+    // Groups that fail.
+    {"most messages fail", [](auto& g) { g.failed_tps = 2; g.ok_tps = 1; },
+     kFailing, "2.00 messages/s fail and 1.00 succeed", "check the members' logs"},
+    {"a few messages keep failing", [](auto& g) { g.ok_tps = 100; SetDeadLetters(g, 10, 4000); },
+     kFailing, "dead letters: 10 messages have used up their retries", "see which messages fail"},
+
+    // Slow groups. More members are advised only where they would get messages.
+    {"too few members", [](auto& g) { SetMembers(g, 1); SetBacklogEverywhere(g); },
+     kSlow, "slow consumer: lag is 1000 messages; the slowest queue is T queue 0 of b", "start more members"},
+    {"a member for each queue", [](auto& g) { SetBacklogEverywhere(g); },
+     kSlow, "slow consumer", "each member has only one queue: give the topic more queues"},
+    {"idle members", [](auto& g) { SetMembers(g, 5); SetBacklogEverywhere(g); },
+     kSlow, "slow consumer", "3 members without a queue are idle already"},
+    {"hot queue", [](auto& g) { SetMembers(g, 1); SetBacklog(g.queues[1], 900); g.queues[0].lag = 3; },
+     kSlow, "T queue 1 of b", "this one queue has most of the lag"},
+    {"one slow member",
+     [](auto& g) {
+       g.queues.push_back({.queue = {"T", "b", 2}, .owner = "client-1"});
+       for (const int id : {1, 2}) SetBacklog(g.queues[id], 500);
+     },
+     kSlow, "slow consumer", "the other members keep up: find out why client-1"},
+    {"quota", [](auto& g) { SetMembers(g, 1); SetBacklogEverywhere(g); g.throttled_by = {"a quota"}; },
+     kSlow, "slow consumer", "raise the quota"},
+    {"pop group with a hot queue", [](auto& g) { SetPopping(g, 2); SetBacklog(g.queues[0], 900, 40); },
+     kSlow, "slow consumer", "start more members"},
+    {"ordered pop group with a hot queue",
+     [](auto& g) { SetPopping(g, 2); g.ordered_member = "a"; SetBacklog(g.queues[0], 900, 32); },
+     kSlow, "slow consumer", "this one queue has most of the lag"},
+    {"pop members have prefetched the backlog",
+     [](auto& g) { SetPopping(g, 2); SetBacklogEverywhere(g, 500, 500); },
+     kSlow, "slow consumer", "the backlog is with the members"},
+    {"slow and failing", [](auto& g) { SetBacklogEverywhere(g); SetDeadLetters(g, 10, 4000); },
+     kSlow, "; also, dead letters", "each member has"},
+};
+// clang-format on
+
+TEST(Why, EachCause_GetsItsDiagnosisAndRemedy_AndAWorkingGroupGetsNone) {
+  for (const Cause& cause : kCauses) {
+    SCOPED_TRACE(cause.name);
+    GroupSnapshot snapshot = HealthyGroup();
+    cause.apply(snapshot);
     const GroupDiagnosis diagnosis = DiagnoseGroup(snapshot);
-    EXPECT_EQ(diagnosis.state, state) << diagnosis.text;
-    EXPECT_EQ(diagnosis.text, text);
-    EXPECT_FALSE(diagnosis.remedy.empty());
-    EXPECT_FALSE(GroupStateName(state).empty());
-  };
-  GroupSnapshot snapshot = HealthyGroup();
-  snapshot.members = snapshot.responding_members = 0;
-  expect(snapshot, GroupState::kOffline, "offline: no member is connected; no lag");
-  snapshot.queues[0].lag = 7;
-  expect(snapshot, GroupState::kOffline, "offline: no member is connected; lag is 7 messages");
-  snapshot.disabled_brokers = {"10.0.0.1:10911", "10.0.0.2:10911"};
-  expect(snapshot, GroupState::kDisabled,
-         "consumption disabled: consumeEnable=false on 10.0.0.1:10911, 10.0.0.2:10911; lag is 7 messages");
-  snapshot = HealthyGroup();
-  snapshot.duplicate_ids = {"172.17.0.2@1"};
-  expect(snapshot, GroupState::kDuplicateIds,
-         "duplicate client ids: several members use 172.17.0.2@1, so they consume the same queues and leave "
-         "other queues unassigned");
-  snapshot = HealthyGroup();
-  snapshot.same_subscriptions = false;
-  expect(snapshot, GroupState::kConflict,
-         "subscription conflict: members of the group have different subscriptions");
-  snapshot = HealthyGroup();
-  snapshot.queues[1].cached = 4;
-  snapshot.queues[1].idle_ms = 61'000;
-  expect(snapshot, GroupState::kStuck,
-         "stuck queue: T queue 1 of b; client-1 holds 4 messages and has consumed none for 61 s");
-  snapshot = HealthyGroup();
-  for (GroupQueue& queue : snapshot.queues) {
-    queue.committed = false;
-    queue.lag = 500;
-    queue.cached = 300;
-    queue.waited_ms = 12'000;
+    EXPECT_EQ(GroupStateName(diagnosis.state), GroupStateName(cause.state)) << diagnosis.text;
+    EXPECT_NE(diagnosis.text.find(cause.text), std::string::npos) << diagnosis.text;
+    EXPECT_TRUE(diagnosis.remedy.starts_with(cause.remedy)) << diagnosis.remedy;
+    EXPECT_EQ(diagnosis.remedy.find("skip"), std::string::npos) << diagnosis.remedy;
+    if (cause.state != kHealthy) continue;
+    EXPECT_EQ(diagnosis.remedy, "");
+    EXPECT_FALSE(IsBehind(snapshot)) << "doctor would name the group";
+    EXPECT_EQ(DeadLetterProblem(snapshot), "") << "doctor would name the group";
   }
-  expect(
-      snapshot, GroupState::kStuck,
-      "no progress yet: lag is 1000 messages; the listeners hold 600 of them and have never completed one");
-  snapshot.queues[1].committed = true;
-  EXPECT_EQ(DiagnoseGroup(snapshot).state, GroupState::kHealthy) << "some messages were committed";
-  snapshot = HealthyGroup();
-  snapshot.queues[0].owner.clear();
-  snapshot.queues[0].lag = 1;
-  expect(snapshot, GroupState::kUnassigned, "unassigned queue: T queue 0 of b");
-  snapshot.responding_members = 1;
-  EXPECT_EQ(DiagnoseGroup(snapshot).state, GroupState::kHealthy) << "the unresponsive member may own it";
-  snapshot = HealthyGroup();
-  snapshot.failed_tps = 2;
-  snapshot.ok_tps = 1;
-  expect(snapshot, GroupState::kFailing, "failing consumer: 2.00 messages/s fail and 1.00 succeed");
-  snapshot = HealthyGroup();
-  snapshot.queues[0].lag = 9;
-  snapshot.queues[0].waited_ms = 90'000;
-  expect(snapshot, GroupState::kSlow,
-         "slow consumer: lag is 9 messages; the slowest queue is T queue 0 of b, whose oldest unconsumed "
-         "message is 90 s old");
 }
 
 TEST(PopCoversTest, Assignment_CoversItsQueuesAndRetryTopicOnSameBroker) {

@@ -66,6 +66,11 @@ struct ReplicaState {
   std::string reason{};                // Why the replica is out of sync or unhealthy; may be empty.
 };
 
+// Whether this is a healthy in-sync slave.
+inline bool IsFitToSucceed(const ReplicaState& replica) {
+  return !replica.master && replica.in_sync && replica.alive && replica.reason.empty();
+}
+
 // All brokers of a group, sorted by id.
 std::vector<ReplicaState> ReplicasOf(const proto::ReplicasInfo& group);
 // Returns why the group has no working master, or an empty string if it has one.

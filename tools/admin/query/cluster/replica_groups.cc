@@ -61,8 +61,12 @@ std::map<std::string, proto::ReplicasInfo> ControlledGroups(Cluster& cluster,
                                                             const ReplicaGroupFilter& filter) {
   const auto addresses = ControllerAddresses(cluster, filter);
   const auto groups = addresses.ok() ? FetchReplicaGroups(cluster, *addresses, {}) : addresses.status();
-  if (!groups.ok()) return {};
-  return groups->replicas_info_table;
+  if (groups.ok()) return groups->replicas_info_table;
+  // Apache's controllers cannot list their groups, which is a usage error.
+  if (addresses.ok() && !IsUsageError(groups.status()))
+    cluster.observer().ReportIncomplete(
+        StrCat("stopped brokers may have been missed: ", groups.status().text()));
+  return {};
 }
 
 Result<proto::ReplicasInfo> FetchReplicaGroup(Cluster& cluster, const std::vector<Endpoint>& addresses,

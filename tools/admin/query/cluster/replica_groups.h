@@ -16,7 +16,7 @@ Result<proto::BrokerReplicasInfo> FetchReplicaGroups(Cluster& cluster, const std
                                                      const ReplicaGroupFilter& filter);
 
 // All groups that the controllers of a broker that matches `filter` show to the caller, including stopped
-// ones. Empty if there are no controllers or the query fails.
+// ones. Empty if there are no controllers or the query fails, which is reported.
 std::map<std::string, proto::ReplicasInfo> ControlledGroups(Cluster& cluster,
                                                             const ReplicaGroupFilter& filter);
 

@@ -12,7 +12,11 @@ GroupSummary SummarizeGroup(Cluster& cluster, const std::string& group) {
   const auto shown = ConsumeStatsToShow(cluster, {.group = group});
   const auto members = ConsumersOfGroup(cluster, group);
   const size_t count = members.ok() ? members->connection_set.size() : 0;
-  std::string version = "OFFLINE";
+  if (!shown.ok() && shown.status().code() != StatusCode::kNotFound)
+    cluster.observer().ReportServerFailure(shown.status().Annotate(StrCat("group ", group)));
+  if (shown.ok() && MembersAreUnknown(members.status()))
+    cluster.observer().ReportServerFailure(members.status());
+  std::string version = MembersAreUnknown(members.status()) && !shown.ok() ? "UNKNOWN" : "OFFLINE";
   std::string type;
   std::string model;
   if (count > 0) {
@@ -44,6 +48,7 @@ std::map<MessageQueue, std::string> OwnersOf(Cluster& cluster, const std::string
                                              const MemberQuery& query) {
   std::map<MessageQueue, std::string> owners;
   const auto members = ConsumersOfGroup(cluster, group);
+  if (MembersAreUnknown(members.status())) cluster.observer().Warn(members.status());
   if (!members.ok()) return owners;
   const auto infos = FetchRunningInfos(cluster, group, *members, query);
   if (!infos.ok()) return owners;

@@ -109,9 +109,14 @@ Result<proto::ConsumerConnection> ConsumersOfGroup(Cluster& cluster, const std::
                        .WithWireCode(proto::ResponseCode::kConsumerNotOnline);
   for (auto& found : cluster.admin().CallAll(&net::AdminStub::GetConsumers, *brokers, group)) {
     if (found.ok() && !found->connection_set.empty()) return found;
-    if (!found.ok()) failure = found.status();
+    // A broker that could not be asked may have members.
+    if (!found.ok() && !MembersAreUnknown(failure)) failure = found.status();
   }
   return failure;
+}
+
+bool MembersAreUnknown(const Status& error) {
+  return !error.ok() && error.wire_code() != proto::ResponseCode::kConsumerNotOnline;
 }
 
 Result<proto::ConsumeStats> ConsumeStatsOfGroup(Cluster& cluster, const ConsumeStatsQuery& query) {

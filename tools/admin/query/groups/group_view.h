@@ -20,6 +20,9 @@ Result<std::vector<Endpoint>> BrokersOfGroup(Cluster& cluster, const std::string
 Result<proto::ConsumerConnection> ConsumersOfGroup(Cluster& cluster, const std::string& group,
                                                    const std::string& broker = {});
 
+// Whether ConsumersOfGroup has failed to find out if the group has members.
+bool MembersAreUnknown(const Status& error);
+
 // Selects a group's offsets: those of all queues, or only those of `topic` if it is set. If `cluster` is set,
 // the brokers are looked up in its route. The query fails with kNotFound if no broker has offsets.
 struct ConsumeStatsQuery {

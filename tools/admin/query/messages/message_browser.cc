@@ -59,8 +59,19 @@ class QueueScanner final {
     return ahead_.empty() ? fetched_to_ : ahead_.front().offset + (query_.backwards ? 1 : 0);
   }
   bool at_end() const { return query_.backwards ? position() <= span_.begin : position() >= span_.end; }
+  int64_t remaining() const { return query_.backwards ? position() - span_.begin : span_.end - position(); }
 
  private:
+  bool Matches(Cluster& cluster, const ShownMessage& message) const {
+    if (query_.filter != nullptr && !query_.filter->MatchesProperties(PropertiesFromMap(message.properties)))
+      return false;
+    if (query_.body_text.empty()) return true;
+    if (!message.still_compressed)
+      return AsciiLower(message.body).find(AsciiLower(query_.body_text)) != std::string::npos;
+    cluster.observer().ReportIncomplete("some compressed bodies are too large to search, and were skipped");
+    return false;
+  }
+
   Status Read(Cluster& cluster, int64_t from, int64_t to) {
     while (from < to) {
       const auto pulled =
@@ -72,9 +83,7 @@ class QueueScanner final {
       for (const ShownMessage& message : *messages) {
         const int64_t offset = message.OffsetIn(query_.topic);
         if (offset < from || offset >= to) continue;
-        const bool matches = query_.filter == nullptr ||
-                             query_.filter->MatchesProperties(PropertiesFromMap(message.properties));
-        ahead_.push_back({SummarizeMessage(message), offset, matches});
+        ahead_.push_back({SummarizeMessage(message), offset, Matches(cluster, message)});
       }
       const int64_t next = pulled->header.next_begin_offset;
       if (next <= from) break;
@@ -173,6 +182,7 @@ Result<BrowsePage> BrowseMessages(Cluster& cluster, const BrowseQuery& query) {
   for (const QueueScanner& scanner : *scanners) {
     page.cursor[scanner.queue()] = scanner.position();
     page.more = page.more || !scanner.at_end();
+    page.remaining += scanner.remaining();
   }
   return page;
 }

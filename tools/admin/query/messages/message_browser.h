@@ -48,7 +48,8 @@ struct BrowseQuery {
   BrowseCursor cursor{};
   std::optional<int64_t> offset{};
   QueuePosition start = QueueEdge::kFirst;
-  FilterRef filter{};  // Evaluated here, so that SQL92 also works with brokers that do not allow it.
+  FilterRef filter{};       // Evaluated here, so that SQL92 also works with brokers that do not allow it.
+  std::string body_text{};  // If not empty, a body must contain it. The case of ASCII letters is ignored.
   size_t count_max = 50;
 };
 
@@ -57,6 +58,7 @@ struct BrowsePage {
   BrowseCursor cursor{};  // Continues after this page.
   bool more = false;      // Whether unread messages remain, which may not match.
   int64_t scanned = 0;    // Includes the messages that did not match.
+  int64_t remaining = 0;  // The offsets that are left to scan.
 };
 
 // Returns a short page after scanning for about a second. A queue that fails is reported to the observer and

@@ -15,37 +15,65 @@ namespace {
 
 constexpr int32_t kScanBatch = 32;
 
+// Returns nullopt if the text is not an offset id. A unique key can have the same length and format.
+std::optional<OffsetMessageId> PlausibleOffsetId(const std::string& text) {
+  const auto id = DecodeOffsetMessageId(text);
+  if (!id.ok() || id->store_host.port <= 0 || id->store_host.port > 65535) return std::nullopt;
+  return *id;
+}
+
+// Returns nullopt if the broker has no such message of `topic`, which is empty for any topic.
+Result<std::optional<ShownMessage>> ViewRecord(Cluster& cluster, const Endpoint& broker,
+                                               const std::string& name, const std::string& topic,
+                                               const OffsetMessageId& id) {
+  const auto records = cluster.admin().Call(&net::AdminStub::ViewMessage, broker,
+                                            proto::ViewMessageRequestHeader{topic, id.log_offset.value});
+  const int code = records.status().wire_code();
+  // After SERVICE_NOT_AVAILABLE, the message may exist in tiered storage.
+  if (!records.ok() && (code < 0 || code == proto::ResponseCode::kServiceNotAvailable))
+    return records.status();
+  auto messages = records.ok() ? DecodeMessages(records->view(), name) : records.status();
+  if (!messages.ok() || messages->empty() || (!topic.empty() && messages->front().view.topic != topic))
+    return std::optional<ShownMessage>();
+  return std::optional(std::move(messages->front()));
+}
+
+Result<std::vector<proto::BrokerData>> GroupsToSearch(Cluster& cluster, const IdQuery& query) {
+  if (!query.topic.empty()) {
+    auto route = cluster.Route(query.cluster.empty() ? query.topic : query.cluster);
+    if (!route.ok()) return route.status();
+    return std::move(route->broker_datas);
+  }
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  std::vector<proto::BrokerData> groups;
+  for (const auto& [name, group] : view->broker_addr_table) groups.push_back(group);
+  return groups;
+}
+
 }  // namespace
 
 Result<std::optional<ShownMessage>> FindByOffsetId(Cluster& cluster, const IdQuery& query) {
-  const auto id = DecodeOffsetMessageId(query.id);
-  if (!id.ok() || id->store_host.port <= 0 || id->store_host.port > 65535)
-    return std::optional<ShownMessage>();
-  auto route = cluster.Route(query.cluster.empty() ? query.topic : query.cluster);
-  if (!route.ok()) return route.status();
+  const auto id = PlausibleOffsetId(query.id);
+  if (!id) return std::optional<ShownMessage>();
+  auto groups = GroupsToSearch(cluster, query);
+  if (!groups.ok()) return groups.status();
   // The id has the address of the master that stored the message. That broker may be gone, or advertise a
   // host name. Then any group may have the record, which repeats the address.
   const auto lacks_address = [address = id->store_host.ToString()](const proto::BrokerData& group) {
     return std::ranges::none_of(group.broker_addrs,
                                 [&](const auto& replica) { return replica.second == address; });
   };
-  if (!std::ranges::all_of(route->broker_datas, lacks_address))
-    std::erase_if(route->broker_datas, lacks_address);
+  if (!std::ranges::all_of(*groups, lacks_address)) std::erase_if(*groups, lacks_address);
   Status failure;
-  for (const proto::BrokerData& group : route->broker_datas) {
+  for (const proto::BrokerData& group : *groups) {
     const auto broker = SelectAddress(group);
     if (!broker) continue;
-    const auto records =
-        cluster.admin().Call(&net::AdminStub::ViewMessage, *broker,
-                             proto::ViewMessageRequestHeader{query.topic, id->log_offset.value});
-    // The message may exist in tiered storage, where a search by key would not find it.
-    if (records.status().wire_code() == proto::ResponseCode::kServiceNotAvailable) failure = records.status();
-    if (!records.ok()) continue;
-    auto messages = DecodeMessages(records->view(), group.broker_name);
-    if (!messages.ok() || messages->empty()) continue;
-    ShownMessage& message = messages->front();
-    if (message.view.topic == query.topic && message.view.store_host == id->store_host)
-      return std::optional(std::move(message));
+    auto message = ViewRecord(cluster, *broker, group.broker_name, query.topic, *id);
+    if (message.ok() && *message && (*message)->view.store_host == id->store_host) return message;
+    // With a topic, the search by key that follows reports a broker that does not respond.
+    if (!message.ok() && (query.topic.empty() || message.status().wire_code() >= 0))
+      failure = message.status();
   }
   if (!failure.ok()) return failure;
   return std::optional<ShownMessage>();
@@ -53,26 +81,16 @@ Result<std::optional<ShownMessage>> FindByOffsetId(Cluster& cluster, const IdQue
 
 Result<ShownMessage> FindById(Cluster& cluster, const IdQuery& query) {
   const std::string& topic = query.topic;
-  const auto decoded = DecodeOffsetMessageId(query.id);
-  // A unique key can have the same length and format as an offset id. The only way to distinguish them is to
-  // query the broker at the decoded address.
-  if (decoded.ok() && decoded->store_host.port > 0 && decoded->store_host.port <= 65535) {
-    const Endpoint broker{decoded->store_host.IpText(), static_cast<uint16_t>(decoded->store_host.port)};
-    const auto records =
-        cluster.admin().Call(&net::AdminStub::ViewMessage, broker,
-                             proto::ViewMessageRequestHeader{topic, decoded->log_offset.value});
-    // The message may exist in tiered storage, where a search by key would not find it.
-    if (records.status().wire_code() == proto::ResponseCode::kServiceNotAvailable) return records.status();
-    if (records.ok()) {
-      auto messages = DecodeMessages(records->view(), "");
-      if (!messages.ok()) return messages.status();
-      if (!messages->empty() && messages->front().view.topic == topic) return std::move(messages->front());
-    } else if (records.status().wire_code() < 0) {
-      auto copy = FindByOffsetId(cluster, query);
-      if (!copy.ok()) return copy.status();
-      if (*copy) return std::move(**copy);
-    }
+  const bool has_name_server = !cluster.admin().name_servers().empty();
+  auto message = has_name_server ? FindByOffsetId(cluster, query) : std::optional<ShownMessage>();
+  if (message.status().wire_code() == proto::ResponseCode::kServiceNotAvailable) return message.status();
+  // Like Apache's mqadmin, this also finds a message whose broker or topic the NameServers do not list.
+  if (const auto id = PlausibleOffsetId(query.id); id && !(message.ok() && *message)) {
+    const Endpoint broker{id->store_host.IpText(), static_cast<uint16_t>(id->store_host.port)};
+    message = ViewRecord(cluster, broker, "", topic, *id);
+    if (message.status().wire_code() == proto::ResponseCode::kServiceNotAvailable) return message.status();
   }
+  if (message.ok() && *message) return std::move(**message);
   // This also reports the brokers that cannot be asked.
   auto found = FindByKey(
       cluster,

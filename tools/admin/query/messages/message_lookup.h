@@ -31,7 +31,8 @@ struct TraceEvent {
   std::string client_host;
 };
 
-// Finds a message by its offset id, at the brokers in the topic's route; it never contacts the address in the
+// Finds a message by its offset id, at the brokers in the topic's route, or at all of them if the
+// topic is empty; it never contacts the address in the
 // id. Returns nullopt if the text is no offset id, or no broker that responds has the message.
 Result<std::optional<ShownMessage>> FindByOffsetId(Cluster& cluster, const IdQuery& query);
 

@@ -16,14 +16,9 @@ Result<bool> Consumed(Cluster& cluster, const ShownMessage& message, const std::
   if (!stats.ok()) return stats.status();
   if (!LiteParentIn(*stats).empty())
     return Status(StatusCode::kNotSupported, "for a lite group, run mqadmin why GROUP -l LITE_TOPIC");
-  const auto view = cluster.View();
-  if (!view.ok()) return view.status();
   for (const auto& [queue, offset] : stats->offset_table) {
-    if (queue.topic != message.view.topic || queue.queue_id != message.view.queue_id) continue;
-    const auto broker = view->broker_addr_table.find(queue.broker_name);
-    if (broker == view->broker_addr_table.end()) continue;
-    const auto master = MasterAddress(broker->second);
-    if (!master || master->ToString() != message.view.store_host.ToString()) continue;
+    if (queue != MessageQueue{std::string(message.view.topic), message.broker_name, message.view.queue_id})
+      continue;
     if (offset.committed() > message.view.queue_offset.value) return true;
   }
   return false;

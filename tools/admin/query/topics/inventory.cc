@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/message/names.h"
+#include "remoting/stubs/console_stub.h"
 #include "tools/admin/client/extension_call.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/topics/topic_view.h"
@@ -120,16 +121,27 @@ std::vector<std::optional<TopicTotals>> SumUpTopics(Cluster& cluster,
       }
     }
     const auto responses = admin.CallEach(&net::AdminStub::GetTopicStats, requests);
+    std::vector<std::pair<Endpoint, net::HistoryQuery>> size_requests;
+    std::vector<size_t> size_owners;
     for (size_t i = 0; i < responses.size(); ++i) {
       if (!responses[i].ok()) fail(owners[i], responses[i].status());
       std::optional<TopicTotals>& sum = totals[owners[i]];
       if (!sum) continue;
+      size_requests.push_back({requests[i].first, {.topic = requests[i].second, .span_ms = 0}});
+      size_owners.push_back(owners[i]);
       sum->in_per_second += responses[i]->topic_put_tps;
       for (const auto& [queue, range] : responses[i]->offset_table) {
         ++sum->queues;
         sum->messages += range.max_offset - std::max<int64_t>(0, range.min_offset);
         sum->last_write_ms = std::max(sum->last_write_ms, range.last_update_timestamp);
       }
+    }
+    const auto sizes = admin.CallEach(&net::ConsoleStub::GetHistory, size_requests);
+    for (size_t i = 0; i < sizes.size(); ++i) {
+      std::optional<TopicTotals>& sum = totals[size_owners[i]];
+      if (!sum || !sum->stored_bytes) continue;
+      const auto bytes = sizes[i].ok() ? sizes[i]->stored_bytes : std::nullopt;
+      sum->stored_bytes = bytes ? std::optional(*sum->stored_bytes + *bytes) : std::nullopt;
     }
   });
 }
@@ -159,9 +171,8 @@ std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster,
     for (size_t i = 0; i < offsets.size(); ++i) {
       const size_t owner = i / brokers.size();
       if (!offsets[i].ok()) fail(owner, offsets[i].status());
-      // A broker answers with an error if no member is online, but a timeout does not mean that.
-      if (offsets[i].ok() && AdminConnection::Unreachable(members[i].status()))
-        fail(owner, members[i].status());
+      // A broker answers with an error if no member is online, but no other error means that.
+      if (offsets[i].ok() && MembersAreUnknown(members[i].status())) fail(owner, members[i].status());
       std::optional<GroupTotals>& sum = totals[owner];
       if (!sum) continue;
       for (const auto& [queue, progress] : offsets[i]->offset_table) {
@@ -175,10 +186,34 @@ std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster,
         sum->stats.popped_topics = std::move(popped);
       }
       // A member connects to every broker of its topics.
-      if (members[i].ok())
-        sum->members = std::max<int64_t>(sum->members, std::ssize(members[i]->connection_set));
+      if (!members[i].ok() || std::ssize(members[i]->connection_set) <= sum->members) continue;
+      sum->members = std::ssize(members[i]->connection_set);
+      sum->one_member = {member_requests[i].first, members[i]->connection_set.front().client_id};
     }
   });
+}
+
+Result<LagsByTopic> FindLargestLags(Cluster& cluster) {
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  std::map<std::pair<std::string, std::string>, int64_t> by_topic_and_group;
+  for (const auto& list :
+       cluster.admin().CallAll(&net::AdminStub::GetAllConsumeStats, OneReplicaOfEachGroup(*view),
+                               proto::GetConsumeStatsInBrokerHeader())) {
+    if (!list.ok()) return list.status();
+    for (const auto& groups : list->consume_stats_list) {
+      for (const auto& [group, topics] : groups) {
+        if (IsSystemGroup(group) || IsPredefinedGroup(group)) continue;
+        for (const proto::ConsumeStats& stats : topics) {
+          if (!stats.offset_table.empty())
+            by_topic_and_group[{stats.offset_table.begin()->first.topic, group}] += TotalDiff(stats);
+        }
+      }
+    }
+  }
+  LagsByTopic lags;
+  for (const auto& [names, lag] : by_topic_and_group) lags[names.first] = std::max(lags[names.first], lag);
+  return lags;
 }
 
 }  // namespace orbitmq::tools

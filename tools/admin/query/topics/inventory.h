@@ -30,10 +30,12 @@ struct TopicTotals {
   int64_t queues = 0;
   int64_t messages = 0;  // Those that are still stored.
   double in_per_second = 0;
-  int64_t last_write_ms = 0;  // Epoch milliseconds; 0 if there is no message.
+  int64_t last_write_ms = 0;                // Epoch milliseconds; 0 if there is no message.
+  std::optional<int64_t> stored_bytes = 0;  // See FetchStoredBytes.
 };
 struct GroupTotals {
   int64_t members = 0;
+  std::pair<Endpoint, std::string> one_member{};  // A broker and the client id of a member that it knows.
   int64_t topics = 0;
   proto::ConsumeStats stats{};  // The rate, the offsets and the popped topics.
 };
@@ -41,5 +43,9 @@ struct GroupTotals {
 // to the observer.
 std::vector<std::optional<TopicTotals>> SumUpTopics(Cluster& cluster, const std::vector<std::string>& topics);
 std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster, const std::vector<std::string>& groups);
+
+// The largest lag of any group in each topic that has one. Fails if a replica group cannot be asked.
+using LagsByTopic = std::map<std::string, int64_t>;
+Result<LagsByTopic> FindLargestLags(Cluster& cluster);
 
 }  // namespace orbitmq::tools

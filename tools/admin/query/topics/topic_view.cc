@@ -19,9 +19,19 @@ bool AcceptsSends(const proto::QueueData& queues) {
   return (queues.perm & proto::kPermWrite) != 0 && queues.write_queue_nums > 0;
 }
 
+bool IsInternalTopic(std::string_view topic) {
+  // Apache's brokers have more system topics than IsSystemTopic knows.
+  return IsSystemTopic(topic) || topic.starts_with("RMQ_SYS_");
+}
+
 bool IsApplicationTopic(std::string_view topic, const proto::BrokerData& broker) {
-  return !IsSystemTopic(topic) && !IsRetryTopic(topic) && !IsDlqTopic(topic) && topic != broker.broker_name &&
-         topic != broker.cluster && topic != ReplyTopic(broker.cluster);
+  return !IsInternalTopic(topic) && !IsRetryTopic(topic) && !IsDlqTopic(topic) &&
+         topic != broker.broker_name && topic != broker.cluster && topic != ReplyTopic(broker.cluster);
+}
+
+bool IsOrderedTopic(const proto::TopicConfig& topic) {
+  const auto type = topic.attributes.find("message.type");
+  return topic.order || (type != topic.attributes.end() && type->second == "FIFO");
 }
 
 std::map<std::string, TopicUsage> UsageOfTopics(Cluster& cluster, const proto::ClusterInfo& view,
@@ -39,6 +49,8 @@ std::map<std::string, TopicUsage> UsageOfTopics(Cluster& cluster, const proto::C
   const auto groups = cluster.admin().CallEach(&net::AdminStub::GetGroupsOfTopic, group_requests);
   for (size_t i = 0; i < group_requests.size(); ++i) {
     if (groups[i].ok()) usages[group_requests[i].second].groups = groups[i]->group_list;
+    if (AdminConnection::Unreachable(groups[i].status()))
+      cluster.observer().ReportServerFailure(groups[i].status());
   }
   return usages;
 }

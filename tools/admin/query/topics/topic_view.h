@@ -26,7 +26,11 @@ std::string ClusterOf(const proto::ClusterInfo& view, const std::string& broker)
 // Whether producers can choose one of these queues.
 bool AcceptsSends(const proto::QueueData& queues);
 
-// False for system, retry and dead-letter topics, and for those that this broker names after itself.
+// True for the system topics of OrbitMQ and of Apache RocketMQ.
+bool IsInternalTopic(std::string_view topic);
+// Whether it has order=true or message.type=FIFO.
+bool IsOrderedTopic(const proto::TopicConfig& topic);
+// False for internal, retry and dead-letter topics, and for those that this broker names after itself.
 bool IsApplicationTopic(std::string_view topic, const proto::BrokerData& broker);
 
 // Collects the same data as Apache's mqadmin, but for many topics concurrently: first the routes, then the

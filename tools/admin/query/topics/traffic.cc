@@ -10,10 +10,10 @@
 namespace orbitmq::tools {
 namespace {
 
-// Reports only unreachable brokers. A rejection just means that the broker has no data for the topic or
-// group.
+// Any other rejection just means that the broker has no data for the topic or group.
 void ReportIfUnreachable(Cluster& cluster, const Status& status) {
-  if (AdminConnection::Unreachable(status)) cluster.observer().ReportServerFailure(status);
+  if (AdminConnection::Unreachable(status) || status.code() == StatusCode::kBusy)
+    cluster.observer().ReportServerFailure(status);
 }
 
 Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const std::string& name,
@@ -36,7 +36,10 @@ Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const 
 
 int64_t LagOf(Cluster& cluster, const std::string& group, const std::string& topic) {
   const auto brokers = BrokersOfGroup(cluster, group, topic);
-  if (!brokers.ok()) return 0;
+  if (!brokers.ok()) {
+    cluster.observer().ReportServerFailure(brokers.status());
+    return 0;
+  }
   proto::GetConsumeStatsRequestHeader header;
   header.consumer_group = group;
   header.topic = topic;
@@ -61,14 +64,15 @@ int64_t DailyTotal(const proto::BrokerStatsData& stats) {
 Result<TopicTraffic> TrafficOfTopic(Cluster& cluster, const std::string& topic) {
   const auto route = cluster.Route(topic);
   if (!route.ok()) return route.status();
-  std::vector<Endpoint> masters;
+  const std::vector<Endpoint> masters = cluster.MastersOfRoute(*route);
+  for (const std::string& name : cluster.TakeGroupsWithoutMaster())
+    cluster.observer().ReportIncomplete(
+        StrCat("broker ", Printable(name), " has no master: the rates omit it"));
   std::set<std::string> groups;
-  for (const proto::BrokerData& broker : route->broker_datas) {
-    if (auto master = MasterAddress(broker)) masters.push_back(*std::move(master));
-  }
   TopicTraffic traffic;
   traffic.topic = topic;
-  for (const auto& list : cluster.admin().CallAll(&net::AdminStub::GetGroupsOfTopic, masters, topic)) {
+  for (const auto& list :
+       cluster.admin().CallAll(&net::AdminStub::GetGroupsOfTopic, BrokersOfRoute(*route), topic)) {
     if (list.ok()) groups.insert(list->group_list.begin(), list->group_list.end());
     if (!list.ok()) ReportIfUnreachable(cluster, list.status());
   }

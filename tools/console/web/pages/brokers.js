@@ -6,7 +6,7 @@ import * as format from '../format.js';
 import {page} from '../layout.js';
 import {live} from '../live.js';
 import {get} from '../router.js';
-import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
+import {actionColumn, column, minor, numberColumn, pagedList, table} from '../tables.js';
 import {
   badge,
   brokerLink,
@@ -45,15 +45,17 @@ export function brokersPage() {
       ),
       columns: [
         column('Address', ({address}) => brokerLink(address), {sort: 'address'}),
-        column('Replica group', ({brokerName, cluster}) => [brokerName, ' ', muted(cluster)], {
-          sort: 'brokerName',
-        }),
+        minor(
+          column('Replica group', ({brokerName, cluster}) => [brokerName, ' ', muted(cluster)], {
+            sort: 'brokerName',
+          }),
+        ),
         column('Role', roleCell, {sort: 'role'}),
         column('State', stateCell, {sort: 'state'}),
-        numberColumn('In per second', 'inPerSecond', format.rate, {sort: 'inPerSecond'}),
-        numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'}),
-        numberColumn('Disk', 'diskUsedRatio', format.percent, {sort: 'diskUsedRatio'}),
-        numberColumn('Started', 'startedMs', since, {sort: 'startedMs'}),
+        minor(numberColumn('In per second', 'inPerSecond', format.rate, {sort: 'inPerSecond'})),
+        minor(numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'})),
+        minor(numberColumn('Disk', 'diskUsedRatio', format.percent, {sort: 'diskUsedRatio'})),
+        minor(numberColumn('Started', 'startedMs', since, {sort: 'startedMs'})),
       ],
     }),
   );
@@ -260,6 +262,7 @@ function status({own, replicas, archive}) {
         facts([
           ['Cluster', own.cluster],
           ['Broker id', own.brokerId],
+          own.release && ['OrbitMQ release', own.release],
           ['Protocol version', own.version],
           [tiered ? 'Oldest local message' : 'Oldest message', format.time(own.oldestMessageMs)],
         ]),

@@ -47,6 +47,7 @@ function controls({liteTopic, ...state}) {
     !liteTopic && {name: 'queueId', label: 'Queue', type: 'number', min: 0, placeholder: 'All'},
     {name: 'tag', label: 'Tags', placeholder: 'a || b'},
     {name: 'sql', label: 'SQL92 filter', placeholder: "amount > 100 AND region = 'eu'", wide: true},
+    {name: 'body', label: 'Text in the body', wide: true},
   ].filter(Boolean);
   const shown = {...state, time: format.time(Number(state.time ?? Date.now() - 600000)).replace(' ', 'T')};
   const submit = (values) => navigate(location.pathname + queryString(values));
@@ -90,8 +91,8 @@ function tail(path, state) {
 
 function browserCard(topic, liteTopic) {
   const path = url`/topics/${topic}/messages`;
-  const {start, time, offset, brokerName, queueId, tag, sql} = query();
-  const selection = {start, time, offset, brokerName, queueId, tag, sql};
+  const {start, time, offset, brokerName, queueId, tag, sql, body} = query();
+  const selection = {start, time, offset, brokerName, queueId, tag, sql, body};
   const state = {...selection, liteTopic};
   const load = async (cursor) => {
     const page = await get(path, {...state, cursor});

@@ -7,7 +7,7 @@ import {form} from '../forms.js';
 import {page} from '../layout.js';
 import {ifPermitted} from '../permissions.js';
 import {get, navigate, pageSignal, query} from '../router.js';
-import {column, growingList, numberColumn, pagedList, table} from '../tables.js';
+import {column, growingList, minor, numberColumn, pagedList, table} from '../tables.js';
 import {badge, card, clipped, empty, errorNotice, link, messagePath, mono, muted, since} from '../widgets.js';
 import {expandableBody} from './body.js';
 
@@ -171,10 +171,10 @@ export function deadLettersPage({group}) {
             h('span.nowrap', {}, format.time(letter.storeTimestamp)),
           ),
         ),
-        column('Message id', ({msgId}) => h('code.clipped', {}, msgId)),
-        column('Topic', (letter) => clipped(letter.topic)),
-        column('Tag', (letter) => clipped(letter.tag)),
-        column('Keys', ({keys}) => clipped(keys)),
+        minor(column('Message id', ({msgId}) => h('code.clipped', {}, msgId))),
+        minor(column('Topic', (letter) => clipped(letter.topic))),
+        minor(column('Tag', (letter) => clipped(letter.tag))),
+        minor(column('Keys', ({keys}) => clipped(keys))),
         column('Body', (letter) => expandableBody({...letter, topic: PREFIX + group, queueId: 0}, 'Show')),
         column('Resent', ({resentTimestamp}) =>
           resentTimestamp ? badge('good', format.time(resentTimestamp)) : muted('No'),

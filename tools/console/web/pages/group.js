@@ -10,7 +10,7 @@ import {live, liveInTwoParts} from '../live.js';
 import {ifPermitted} from '../permissions.js';
 import {remedy} from '../remedy.js';
 import {get, navigate, query} from '../router.js';
-import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
+import {actionColumn, column, minor, numberColumn, pagedList, table} from '../tables.js';
 import {
   badge,
   card,
@@ -28,7 +28,13 @@ import {
 } from '../widgets.js';
 import {quotaCard} from './quotas.js';
 
-const TONES = {healthy: 'good', slow: 'warning', offline: 'warning', unknown: 'warning'};
+const TONES = {
+  healthy: 'good',
+  slow: 'warning',
+  offline: 'warning',
+  unordered: 'warning',
+  unknown: 'warning',
+};
 const toneOf = (state) => TONES[state] ?? 'bad';
 const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
 const ATTRIBUTES = {parent: 'lite.bind.topic', model: 'lite.sub.model', wildcard: 'lite.sub.wildcard'};
@@ -104,11 +110,11 @@ export function groupsPage() {
       columns: [
         column('Group', ({name}) => groupLink(name), {sort: 'name'}),
         column('State', ({state}) => badge(toneOf(state), capitalized(state)), {sort: 'state'}),
-        numberColumn('Members', 'members', members, {sort: 'members'}),
-        numberColumn('Topics', 'topics', format.count, {sort: 'topics'}),
-        numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'}),
+        minor(numberColumn('Members', 'members', members, {sort: 'members'})),
+        minor(numberColumn('Topics', 'topics', format.count, {sort: 'topics'})),
+        minor(numberColumn('Out per second', 'outPerSecond', format.rate, {sort: 'outPerSecond'})),
         numberColumn('Lag', 'lag', format.count, {sort: 'lag'}),
-        numberColumn('Lag age', 'lagAgeMs', format.duration, {sort: 'lagAgeMs'}),
+        minor(numberColumn('Lag age', 'lagAgeMs', format.duration, {sort: 'lagAgeMs'})),
       ],
     }),
   );
@@ -301,9 +307,10 @@ function queuesAndMembers({queues, connections, lite}) {
             column('Topic', ({topic}) => topicLink(topic)),
             column('Queue', (queue) => h('span.nowrap', {}, queueName(queue))),
             numberColumn('Lag', 'lag'),
-            numberColumn('In flight', 'inFlight'),
-            column('Oldest open message', oldest, {numeric: true}),
-            column('Held by', ({owner, popped}) => (popped ? muted('Any pop consumer') : clipped(owner))),
+            minor(numberColumn('In flight', 'inFlight')),
+            minor(column('Oldest open message', oldest, {numeric: true})),
+            minor(column('Held by',
+                         ({owner, popped}) => (popped ? muted('Any pop consumer') : clipped(owner)))),
           ],
           [...queues].sort((a, b) => a.topic.startsWith('%') - b.topic.startsWith('%')),
           {whenEmpty: empty('No queues', 'The group has not consumed anything yet.')},

@@ -8,7 +8,7 @@ import {form} from '../forms.js';
 import {page} from '../layout.js';
 import {live, once} from '../live.js';
 import {get, navigate, query} from '../router.js';
-import {column, numberColumn, table} from '../tables.js';
+import {column, minor, numberColumn, table} from '../tables.js';
 import {
   badge,
   card,
@@ -40,23 +40,26 @@ const bodySummary = ({bodyStart, compressed}) =>
   bodyStart === null ? muted(compressed ? 'Compressed' : 'Binary') : h('code.clipped.long', {}, bodyStart);
 
 /** With `ofLiteTopic`, the offsets are those in the lite topic instead of those in the parent's queues. */
-export function messageTable(messages, whenEmpty, {ofLiteTopic} = {}) {
+export function messageTable(messages, whenEmpty, {ofLiteTopic, withTopic} = {}) {
   const liteLink = ({topic, liteTopic}) => (liteTopic ? liteTopicLink(topic, liteTopic) : muted('–'));
   return table(
     'Messages',
     [
       column('Stored', (message) =>
-        link(messagePath(message), h('span.nowrap', {}, format.preciseTime(message.storeTimestamp))),
+        link(messagePath(message), h('span.timestamp', {}, format.preciseTime(message.storeTimestamp))),
       ),
-      ofLiteTopic
-        ? column('Replica group', ({brokerName}) => h('span.nowrap', {}, brokerName))
-        : column('Queue', ({brokerName, queueId}) => h('span.nowrap', {}, `${brokerName} / ${queueId}`)),
-      numberColumn('Offset', ofLiteTopic ? 'liteOffset' : 'queueOffset'),
-      !ofLiteTopic && messages.some(({liteTopic}) => liteTopic) && column('Lite topic', liteLink),
-      column('Tag', ({tag}) => clipped(tag)),
-      column('Keys', ({keys}) => clipped(keys)),
+      withTopic && column('Topic', ({topic}) => topicLink(topic)),
+      minor(
+        ofLiteTopic
+          ? column('Replica group', ({brokerName}) => h('span.nowrap', {}, brokerName))
+          : column('Queue', ({brokerName, queueId}) => h('span.nowrap', {}, `${brokerName} / ${queueId}`)),
+      ),
+      minor(numberColumn('Offset', ofLiteTopic ? 'liteOffset' : 'queueOffset')),
+      !ofLiteTopic && messages.some(({liteTopic}) => liteTopic) && minor(column('Lite topic', liteLink)),
+      minor(column('Tag', ({tag}) => clipped(tag))),
+      minor(column('Keys', ({keys}) => clipped(keys))),
       column('Body', (message) => expandableBody(message, bodySummary(message))),
-      numberColumn('Size', 'bodyBytes', format.bytes),
+      minor(numberColumn('Size', 'bodyBytes', format.bytes)),
     ],
     messages,
     {whenEmpty, key: messagePath},
@@ -199,8 +202,14 @@ function timeline(message, {items}) {
   );
 }
 
-const propertiesCard = ({properties}) =>
-  card('Properties', facts(Object.entries(properties).map(([name, value]) => [mono(name), value])));
+/** The application's properties come first, then its tag and keys, and then those of clients and brokers. */
+function propertiesCard({properties, userProperties}) {
+  const rank = ([name]) =>
+    (Object.hasOwn(userProperties, name) ? 0 : ['TAGS', 'KEYS'].includes(name) ? 1 : 2);
+  const entries = Object.entries(properties).sort((a, b) => rank(a) - rank(b));
+  const row = (entry) => [mono(entry[0]), rank(entry) === 2 ? muted(entry[1]) : entry[1]];
+  return card('Properties', facts(entries.map(row)));
+}
 
 function messageCards(message) {
   return [
@@ -304,31 +313,33 @@ export function pendingMessagePage({topic, broker, commitLogOffset}) {
   );
 }
 
+function searchResults(topic, q) {
+  const none = topic
+    ? empty('No message has this id or key', [
+        'It may have expired, or belong to another topic. ',
+        link(url`/topics/${topic}/messages?body=${q}`, 'Search the bodies for this text'),
+      ])
+    : empty('No message has this offset id', 'If it is another kind of id, or archived, enter its topic.');
+  return once(
+    () => get(topic ? url`/topics/${topic}/search` : '/search', {q}),
+    ({items}) => messageTable(items, none, {withTopic: !topic}),
+  );
+}
+
 export function searchPage() {
   const {topic, q} = query();
   const search = form(
     'form.toolbar',
     [
-      {name: 'topic', label: 'Topic', required: true, value: topic},
+      {name: 'topic', label: 'Topic', value: topic},
       {name: 'q', label: 'Message id or key', required: true, value: q, wide: true},
     ],
-    (values) => navigate(`/search${queryString({topic: values.topic.trim(), q: values.q.trim()})}`),
+    (values) => navigate(`/search${queryString({topic: values.topic?.trim() || null, q: values.q.trim()})}`),
     h('button.primary', {}, 'Find'),
   );
-  const none = empty('No message has this id or key', 'It may have expired, or belong to another topic.');
-  return page(
-    {title: 'Find a message'},
-    card(null, [
-      search,
-      topic && q
-        ? once(
-            () => get(url`/topics/${topic}/search`, {q}),
-            ({items}) => messageTable(items, none),
-          )
-        : empty(
-            'Enter a topic, and an id or a key',
-            'To look through a topic instead, open its Messages tab.',
-          ),
-    ]),
+  const help = empty(
+    'Enter a topic, and an id or a key',
+    "An offset id needs no topic. To search for text in bodies, open the topic's Messages tab.",
   );
+  return page({title: 'Find a message'}, card(null, [search, q ? searchResults(topic, q) : help]));
 }

@@ -222,7 +222,8 @@ function auditTable(events) {
   return table(
     'Audit events',
     [
-      column('Time', ({timeMs}) => h('span.nowrap', {}, format.time(timeMs))),
+      column('Time',
+             ({timeMs, broker}) => [h('span.nowrap', {}, format.time(timeMs)), h('small', {}, broker)]),
       column('User', ({user, address}) => [clipped(user), h('small', {}, address)]),
       column('Request', ({request}) => h('code.nowrap', {}, request)),
       column('Resource', ({resource, detail}) => [
@@ -238,8 +239,8 @@ function auditTable(events) {
 export function auditPage() {
   return securityPage(null, '/brokers', (brokers) => {
     const items = brokers.items.filter(({state, role}) => role && state !== 'down');
-    const {q, broker = items[0]?.address} = query();
-    if (!broker) return card(null, empty('No broker is registered'));
+    const {q, broker} = query();
+    if (items.length === 0) return card(null, empty('No broker is registered'));
     return card(null, [
       form(
         'form.toolbar',
@@ -250,17 +251,17 @@ export function auditPage() {
             label: 'Broker',
             type: 'select',
             value: broker,
-            options: items.map(({address, brokerName, role}) => [
-              address,
-              `${brokerName} ${role}, ${address}`,
-            ]),
+            options: [
+              ['', 'All'],
+              ...items.map(({address, brokerName, role}) => [address, `${brokerName} ${role}, ${address}`]),
+            ],
           },
         ],
         (values) => navigate(location.pathname + queryString(values)),
         h('button', {}, 'Show'),
       ),
       growingList(
-        (cursor) => get(url`/brokers/${broker}/audit`, {q, cursor}),
+        (cursor) => get(broker ? url`/brokers/${broker}/audit` : '/audit', {q, cursor}),
         auditTable,
         empty('No events', 'Each broker records the changes and denials that it has handled.'),
       ),

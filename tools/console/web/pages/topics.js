@@ -9,7 +9,7 @@ import {page} from '../layout.js';
 import {live, liveInTwoParts, once} from '../live.js';
 import {ifPermitted} from '../permissions.js';
 import {get, navigate} from '../router.js';
-import {column, numberColumn, pagedList, table} from '../tables.js';
+import {column, minor, numberColumn, pagedList, table} from '../tables.js';
 import {card, empty, facts, groupLink, link, mono, since, statistics, topicLink} from '../widgets.js';
 import {liteTopicsCard} from './lite_topics.js';
 import {sendButton} from './message.js';
@@ -132,10 +132,12 @@ export function topicsPage() {
       whenEmpty: empty('No topics yet', 'Create one here, or let a producer send its first message.'),
       columns: [
         column('Topic', ({name}) => topicLink(name), {sort: 'name'}),
-        numberColumn('Queues', 'queues', format.count, {sort: 'queues'}),
-        numberColumn('Messages', 'messages', format.count, {sort: 'messages'}),
-        numberColumn('In per second', 'inPerSecond', format.rate, {sort: 'inPerSecond'}),
-        numberColumn('Last write', 'lastWriteMs', since, {sort: 'lastWriteMs'}),
+        minor(numberColumn('Queues', 'queues', format.count, {sort: 'queues'})),
+        minor(numberColumn('Messages', 'messages', format.count, {sort: 'messages'})),
+        numberColumn('Size', 'storedBytes', format.bytes, {sort: 'storedBytes'}),
+        numberColumn('Lag', 'lag', format.count, {sort: 'lag'}),
+        minor(numberColumn('In per second', 'inPerSecond', format.rate, {sort: 'inPerSecond'})),
+        minor(numberColumn('Last write', 'lastWriteMs', since, {sort: 'lastWriteMs'})),
       ],
     }),
   );
