@@ -15,7 +15,7 @@ constexpr Duration kLeaseProbeDelayMin = std::chrono::seconds(30);
 
 void LeaseWindow::AddHeld(MonoTime popped_at, int64_t change) {
   if (popped_at < counted_from_) return;
-  if (round_start_ == kNever) round_start_ = popped_at;
+  if (round_start_ == kNever && change > 0) round_start_ = popped_at;
   counted_total_ += change;
   if ((counted_[popped_at] += change) == 0) counted_.erase(popped_at);
 }
@@ -24,6 +24,8 @@ void LeaseWindow::RecordCompleted(MonoTime popped_at, int64_t count, MonoTime no
   counted_from_ = std::max(counted_from_, popped_at);
   while (!counted_.empty() && counted_.begin()->first < counted_from_)
     counted_total_ -= counted_.extract(counted_.begin()).mapped();
+  last_completed_ = now;
+  if (popped_at < sampled_from_) return;
   round_count_ += count;
   round_mean_ += (now - popped_at - round_mean_) * count / round_count_;
   // Jobs that began together end together, so a shorter round would overstate the pace.
@@ -37,9 +39,14 @@ void LeaseWindow::EndRound(MonoTime now) {
   const Duration target = 2 * job_time_ + kPrefetchTime;
   const std::chrono::duration<double> elapsed = std::max<Duration>(now - round_start_, Millis(1));
   const auto paced = static_cast<int64_t>(static_cast<double>(round_count_) * (target / elapsed));
+  const bool had_grown = has_grown();
   // A low pace without waiting messages only shows that there was little to do.
   size_ = std::max(paced, round_mean_ > target ? kSizeMin : size_);
   round_start_ = now;
+  if (had_grown && !has_grown()) {
+    sampled_from_ = now;
+    round_start_ = kNever;
+  }
   round_count_ = 0;
   round_mean_ = {};
 }
@@ -52,7 +59,7 @@ size_t LeaseWindow::Available(MonoTime now) const {
   // with very long jobs gets few such messages.
   const MonoTime oldest = counted_.begin()->first;
   const MonoTime newest = counted_.rbegin()->first;
-  return now - newest >= std::max(kLeaseProbeDelayMin, newest - oldest) ? 1 : 0;
+  return now - std::max(newest, last_completed_) >= std::max(kLeaseProbeDelayMin, newest - oldest) ? 1 : 0;
 }
 
 }  // namespace orbitmq::broker

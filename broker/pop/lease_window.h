@@ -35,6 +35,9 @@ class LeaseWindow final {
   std::map<MonoTime, int64_t> counted_;  // The messages that may be waiting, by the time of their pop.
   int64_t counted_total_ = 0;
   MonoTime counted_from_{};  // The latest pop of which a message is complete.
+  MonoTime last_completed_{};
+  // Earlier messages were delivered under a larger window, so their waits say nothing about a job.
+  MonoTime sampled_from_{};
   // The lowest mean time from pop to completion of any round. It approximates the time of a job.
   Duration job_time_{};
   // A round is a sample of completions.

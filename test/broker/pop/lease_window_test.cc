@@ -78,6 +78,16 @@ TEST(LeaseWindowTest, FastConsumer_FillsItsCache_UntilItsJobsBecomeSlow) {
   EXPECT_LE(consumer.held(), 140u);
 }
 
+TEST(LeaseWindowTest, JobsBecomeSlow_TheWaitsInTheFullCacheAreNotTakenForTheirTime) {
+  for (const size_t threads : {4, 20}) {
+    ModelPushConsumer consumer(threads);
+    consumer.Run(Millis(50), JobsOf(Millis(1)));
+    consumer.Run(minutes(60), JobsOf(seconds(10)));
+    EXPECT_GT(consumer.Run(minutes(10), JobsOf(seconds(10))), 0.95) << threads << " threads";
+    EXPECT_LE(consumer.held(), 3 * threads + 64) << threads << " threads";
+  }
+}
+
 TEST(LeaseWindowTest, JobsOfDifferentLengths_LeaveNoThreadIdle) {
   Random random(1);
   const std::function<Duration()> mixes[] = {
