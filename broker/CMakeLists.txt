@@ -38,9 +38,6 @@ orbitmq_module(NAME broker
     admin/group_admin.cc
     admin/grpc_warnings.cc
     admin/ha_admin.cc
-    admin/lite_expiry.cc
-    admin/lite/lite_admin.cc
-    admin/lite/lite_lag.cc
     admin/metric_sweeper.cc
     admin/offset_admin.cc
     admin/resend_history.cc
@@ -82,6 +79,9 @@ orbitmq_module(NAME broker
     failover/role_machine.cc
     failover/split_brain_detector.cc
     failover/static_role.cc
+    lite/lite_admin.cc
+    lite/lite_expiry.cc
+    lite/lite_lag.cc
     message/admission.cc
     message/deduplicator.cc
     message/message_identity.cc

@@ -4,11 +4,11 @@
 #include <string>
 
 #include "broker/admin/consumer_lag.h"
-#include "broker/admin/lite/lite_lag.h"
 #include "broker/clients/client_table.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
 #include "broker/failover/cluster_tables.h"
+#include "broker/lite/lite_lag.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "broker/admin/lag_sample.h"
-#include "broker/admin/lite/lite_lag.h"
 #include "broker/clients/client_table.h"
 #include "broker/config/broker_identity.h"
+#include "broker/lite/lite_lag.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/standby/role_view.h"

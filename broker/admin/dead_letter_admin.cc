@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/admin/lite/lite_lag.h"
+#include "broker/lite/lite_lag.h"
 #include "broker/message/copy_properties.h"
 #include "broker/message/put_message.h"
 #include "common/base/strings.h"

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/admin/lite/lite_lag.h"
 #include "broker/admin/table_page.h"
+#include "broker/lite/lite_lag.h"
 #include "broker/metadata/attributes.h"
 #include "broker/metadata/derived_topics.h"
 #include "common/base/strings.h"

@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "broker/admin/lite/lite_lag.h"
 #include "broker/admin/offset_admin.h"
 #include "broker/admin/table_page.h"
 #include "broker/admin/topic_retention_sync.h"
+#include "broker/lite/lite_lag.h"
 #include "broker/metadata/attributes.h"
 #include "broker/metadata/derived_topics.h"
 #include "common/base/strings.h"

@@ -70,7 +70,7 @@ orbitmq_test(NAME broker_features_test
     message/deduplicator_test.cc
     metadata/apache_store_test.cc
     metadata/derived_topics_test.cc
-    metadata/lite_expiry_test.cc
+    lite/lite_expiry_test.cc
     metadata/reserve_time_test.cc
     metadata/table_journal_test.cc
     pop/apache_revive_log_test.cc
@@ -106,7 +106,7 @@ orbitmq_test(NAME access_test
     access/cluster_tables_test.cc
     access/console_admin_test.cc
     access/key_rotation_test.cc
-    admin/lite_admin_test.cc
+    lite/lite_admin_test.cc
     access/plaintext_clients_test.cc
     access/shared_users_test.cc
     access/stranger_test.cc

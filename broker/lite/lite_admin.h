@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/admin/lite/lite_lag.h"
+#include "broker/lite/lite_lag.h"
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/admin/lite/lite_admin.h"
+#include "broker/lite/lite_admin.h"
 
 #include <algorithm>
 #include <map>

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/admin/lite/lite_lag.h"
 #include "broker/elected_durability/durable_state.h"
+#include "broker/lite/lite_lag.h"
 #include "broker/service/master_services.h"
 #include "common/base/mutex.h"
 #include "common/env/async.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/admin/lite/lite_lag.h"
+#include "broker/lite/lite_lag.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/admin/lite_expiry.h"
+#include "broker/lite/lite_expiry.h"
 
 #include <algorithm>
 #include <utility>
