@@ -64,7 +64,7 @@ void AddArchivedQueues(const CatalogLog& catalogs, LogOffset log_min, const Stor
       queues.AddExpiredQueue(topic, id, end, log_min);
     } else {
       // A repair has removed its last record. Readers treat this unit like a filler.
-      (void)queues.Put(topic, id, {{queue.last, kRemovedRecordBytes}, queue.end + -1},
+      (void)queues.Put(topic, id, {{queue.last, kRemovedRecordBytes}, queue.end - 1},
                        QueueTable::Record::kSingle);
     }
   }
@@ -232,7 +232,7 @@ Status DiskStore::Start() {
   topics_.Publish();
   AddArchivedQueues(catalogs_, commit_log_.min(), options_, queues_);
   for (const auto& [key, end, record] : options_.removed_queue_ends) {
-    (void)queues_.Put(key.topic, key.queue_id, {{record, kRemovedRecordBytes}, end + -1},
+    (void)queues_.Put(key.topic, key.queue_id, {{record, kRemovedRecordBytes}, end - 1},
                       QueueTable::Record::kSingle);
   }
   recovery_ = outcome->report;

@@ -87,7 +87,7 @@ LogOffset Replication::ackable() const {
 Result<LogOffset> Replication::FindRecordBeforeEnd(int64_t distance) {
   const CommitLog& log = deps_.commit_log;
   const LogOffset end = log.appended();
-  const LogOffset wanted = end + -distance;
+  const LogOffset wanted = end - distance;
   if (wanted <= log.min()) return log.min();
   const auto segment = log.Find(wanted);
   if (segment == nullptr) return log.min();

@@ -70,7 +70,7 @@ std::map<int32_t, int64_t> DelayQueues::OffsetsOfRecentCopies(store::MessageStor
   for (int32_t level = 1; level <= level_max(); ++level) {
     const auto range = store.Range(LevelQueue(level));
     if (range)
-      newest = std::max(newest, store.StoreTimeAt(LevelQueue(level), range->max + -1).value_or(newest));
+      newest = std::max(newest, store.StoreTimeAt(LevelQueue(level), range->max - 1).value_or(newest));
   }
   std::map<int32_t, int64_t> offsets;
   for (int32_t level = 1; level <= level_max(); ++level) {

@@ -47,7 +47,7 @@ void CommitTopicCommand(store::LogAppender& log, store::TopicCommand command,
 std::optional<store::TopicCommand> TopicCommands::FindUncommitted(LogOffset from) const {
   const auto range = deps_.store.Range(CommandQueue()).value_or(store::OffsetRange{});
   if (range.min == range.max) return std::nullopt;
-  const auto units = deps_.store.ReadUnits(CommandQueue(), range.max + -1, 1);
+  const auto units = deps_.store.ReadUnits(CommandQueue(), range.max - 1, 1);
   if (units.empty() || units[0].log_offset < from) return std::nullopt;
   const auto record = ReadMessage(deps_.store, units[0].log_offset);
   auto command = record.ok() ? store::TopicCommandOf(record->view) : std::nullopt;

@@ -340,7 +340,7 @@ Status ElectedRole::ReplayOffsets() {
   // Only the last master that wrote anything can have left an unfinished command. Any successor would have
   // either finished the command or, if it was an Apache broker, kept the topic in use.
   const LogOffset end = deps_.store.watermarks().appended;
-  unfinished_topic_command_ = durable_.topic_commands.FindUncommitted(history()->At(end + -1).epoch.start);
+  unfinished_topic_command_ = durable_.topic_commands.FindUncommitted(history()->At(end - 1).epoch.start);
   return durable_.journal.Replay();
 }
 

@@ -19,6 +19,11 @@ struct StrongOffset {
     value += n;
     return *this;
   }
+  constexpr StrongOffset operator-(int64_t n) const { return {value - n}; }
+  constexpr StrongOffset& operator-=(int64_t n) {
+    value -= n;
+    return *this;
+  }
   constexpr int64_t operator-(StrongOffset other) const { return value - other.value; }
 };
 

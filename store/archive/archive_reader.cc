@@ -239,7 +239,7 @@ Async<Done> ArchiveReader::FetchBlocks(ArchivedQueue queue, Position at) {
   {
     const MutexLock lock(mutex_);
     if (Cached(at) != nullptr) co_return Done{};
-    previous = Cached({at.generation, at.queue_id, from + -1});
+    previous = Cached({at.generation, at.queue_id, from - 1});
   }
   const int64_t bytes = previous == nullptr ? 0 : std::min(2 * previous->download_bytes, DownloadBytesMax());
   const ManifestIndex::Search search{

@@ -51,7 +51,7 @@ void AddSegment(const Manifest& manifest, uint64_t upload_id, Catalog& catalog) 
 }
 
 std::string NewestManifestKey(const Catalog& catalog) {
-  return catalog.SegmentFrom(catalog.runs.back().end + -1)->manifest_key();
+  return catalog.SegmentFrom(catalog.runs.back().end - 1)->manifest_key();
 }
 
 Status EmptiedBucketError(const Catalog& catalog) {

@@ -30,7 +30,7 @@ Status CatalogLog::Load() {
   };
   const auto queue = deps_.queues.Find(names::kMetadataTopic, kArchiveCatalogQueue);
   const OffsetRange range = queue == nullptr ? OffsetRange{} : queue->range();
-  for (QueueOffset at = range.max + -1; at >= range.min; at += -1) {
+  for (QueueOffset at = range.max - 1; at >= range.min; at -= 1) {
     const auto units = queue->Read(at, 1);
     if (units.empty() || units[0].record_bytes < 0)
       return unreadable({StatusCode::kIoError, "its consume queue is unreadable"});

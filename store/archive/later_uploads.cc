@@ -27,7 +27,7 @@ std::optional<SegmentRun> UploadOfManifest(const Catalog& catalog, std::string_v
 }
 
 ArchivedSegment LastSegmentOf(const Catalog& catalog, const SegmentRun& run) {
-  return catalog.UploadOf(catalog.SegmentOf(run.end + -1), run.upload_id);
+  return catalog.UploadOf(catalog.SegmentOf(run.end - 1), run.upload_id);
 }
 
 // A new master uploads a segment again if its predecessor's catalog was lost. Uploads with other messages

@@ -90,7 +90,7 @@ bool SegmentPacker::AllExpired(const RetentionOf& retention_of, WallTime now) co
   };
   // After a setback of the clock, the first message can be the newer one.
   return std::ranges::all_of(sources_, [&](const Source& source) {
-    return expired(*source.queue, source.left.max + -1) && expired(*source.queue, source.left.min);
+    return expired(*source.queue, source.left.max - 1) && expired(*source.queue, source.left.min);
   });
 }
 

@@ -346,7 +346,7 @@ void TieredStore::OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundar
     done(first.ok() ? Result<QueueOffset>(std::max(range.min, *first + (upper ? -1 : 0))) : first);
   };
   const QueueOffset first = upper ? deps_.local.OffsetAtTime(queue, time, TimeBoundary::kLower) : local;
-  const bool follows_local_message = deps_.local.StoreTimeAt(queue, first + -1).has_value();
+  const bool follows_local_message = deps_.local.StoreTimeAt(queue, first - 1).has_value();
   if (follows_local_message || first <= archived->min || time > archived->newest) return finish(first);
   if (time <= archived->oldest) return finish(archived->min);
   parts_->reader.FindTime(*archived, time, std::move(finish));

@@ -137,7 +137,7 @@ Status LogTail::Truncate() {
   }
   if (records_follow_ || (lost && data_end_ > end_)) {
     const LogOffset to =
-        std::min(deps_.commit_log.Find(data_end_ + -1)->end(), data_end_ + kBackupMarginBytes);
+        std::min(deps_.commit_log.Find(data_end_ - 1)->end(), data_end_ + kBackupMarginBytes);
     const auto backup =
         BackUpTail(deps_.files, deps_.options.root, deps_.commit_log, end_, to, deps_.clock.WallMillis());
     // A full disk must not prevent a start.

@@ -314,7 +314,7 @@ Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) 
     return false;
   }
   // Also from a stale checkpoint: a superfluous setback is harmless, and the scan may not cover the others.
-  deps_.queues.clock_setbacks().Restore(exact->clock_setbacks, exact->dispatched + -1,
+  deps_.queues.clock_setbacks().Restore(exact->clock_setbacks, exact->dispatched - 1,
                                         FromEpochMillis(exact->last_store_time_ms));
   if (IsStale(*exact)) {
     deps_.log.Warn(

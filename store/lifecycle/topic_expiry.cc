@@ -147,7 +147,7 @@ TopicExpiry::TopicState TopicExpiry::ScanTopic(const std::string& topic, std::ch
     LogOffset floor{};
     for (const auto& queue : deps_.queues.QueuesOf(topic)) {
       const QueueOffset first = FirstUnexpired(*queue, CutoffFor(time));
-      const auto units = first > queue->range().min ? queue->Read(first + -1, 1) : std::vector<QueueUnit>();
+      const auto units = first > queue->range().min ? queue->Read(first - 1, 1) : std::vector<QueueUnit>();
       if (units.empty()) continue;
       // Reading the record has verified the unit's position, but not its size.
       deps_.queues.AdvanceMin(queue, units[0].log_offset + 1);
@@ -206,7 +206,7 @@ QueueOffset TopicExpiry::FirstUnexpired(const ConsumeQueue& queue, WallTime cuto
     }
     if (high < end->value) break;
   }
-  return first > range.min && UnitChecker(queue).IsConfirmed(first + -1) ? first : range.min;
+  return first > range.min && UnitChecker(queue).IsConfirmed(first - 1) ? first : range.min;
 }
 
 std::optional<LogOffset> TopicExpiry::FloorOf(const std::string& topic, WallTime cutoff,

@@ -24,7 +24,7 @@ Result<RecordHead> FindHead(const SegmentFile& segment, LogOffset from) {
     const auto data = segment.SkipHole(at);
     if (!data.ok()) return data.status();
     if (*data >= segment.end()) break;
-    at = std::max(at, *data + -kChunkOverlap);  // A record begins with zeros.
+    at = std::max(at, *data - kChunkOverlap);  // A record begins with zeros.
     chunk.resize(static_cast<size_t>(std::min(segment.end() - at, kSearchChunkBytes + kChunkOverlap)));
     if (Status s = segment.Read(at, chunk); !s.ok()) return s;
     for (size_t i = FindRecordBegin(chunk, 0); i != std::string::npos; i = FindRecordBegin(chunk, i + 1)) {
@@ -45,9 +45,9 @@ Result<bool> IsRecord(LogScanner scanner) {
 
 // The record that ends at `end`, or at the filler that does.
 std::optional<RecordIntegrity> IntegrityBefore(const CommitLog& log, LogOffset end) {
-  const auto segment = log.Find(end + -1);
+  const auto segment = log.Find(end - 1);
   if (segment == nullptr) return std::nullopt;
-  const LogOffset from = std::max(segment->begin(), end + -kNeighbourSearchBytes);
+  const LogOffset from = std::max(segment->begin(), end - kNeighbourSearchBytes);
   std::string bytes(static_cast<size_t>(end - from), '\0');
   if (!segment->Read(from, bytes).ok()) return std::nullopt;
   const std::string_view window = bytes;

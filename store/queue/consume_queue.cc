@@ -536,7 +536,7 @@ Status ConsumeQueue::WriteBatchEndChecksum() const {
   if (last->first == (previous ? previous->end() : QueueOffset{0})) {
     last->count = static_cast<int32_t>(end - last->first);
   } else {
-    last->first = end + -last->count;
+    last->first = end - last->count;
   }
   const uint32_t checksum = BatchEndChecksum(*last);
   if (LoadBigEndian<uint32_t>(bytes) == checksum) return {};

@@ -223,7 +223,7 @@ void QueueTable::AddExpiredQueue(std::string_view topic, QueueId id, QueueOffset
   if (end <= (queue == nullptr ? QueueOffset{0} : queue->range().max)) return;
   const LogOffset last = queue == nullptr ? LogOffset{0} : queue->bounds().end_log_offset;
   if (last >= log_min) return;
-  const BatchUnit expired{.unit = {.log_offset = last, .record_bytes = 1, .tags_code = 0}, .first = end + -1};
+  const BatchUnit expired{.unit = {.log_offset = last, .record_bytes = 1, .tags_code = 0}, .first = end - 1};
   if (Put(topic, id, expired, Record::kSingle) == ConsumeQueue::PutOutcome::kStored)
     AdvanceMin(Find(topic, id), log_min);
 }

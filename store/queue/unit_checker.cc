@@ -114,7 +114,7 @@ std::optional<QueueOffset> UnitChecker::FirstToKeep(LogOffset log_min, OffsetRan
     }
     const QueueUnit unit = units.back();
     units.pop_back();
-    at += -1;
+    at -= 1;
     if (IsFiller(unit)) continue;
     if (confirmations == 0 && PositionOf(at.value).value_or(log_min) >= log_min) {
       first = at;  // Its record may still be in the log.
@@ -138,7 +138,7 @@ Result<QueueOffset> UnitChecker::FirstToDrop(LogOffset log_end, ConsumeQueue::En
   QueueOffset first = max;
   std::vector<QueueUnit> units;  // Those just below `at`.
   for (QueueOffset at = max; at.value > 0;) {
-    const QueueOffset from = std::max(min, at + -kUnitsPerConfirmingRead);
+    const QueueOffset from = std::max(min, at - kUnitsPerConfirmingRead);
     if (units.empty() && from < at) {
       units = queue_.ReadUnits(from, static_cast<size_t>(at - from));
       if (std::ssize(units) < at - from) units.clear();
@@ -151,7 +151,7 @@ Result<QueueOffset> UnitChecker::FirstToDrop(LogOffset log_end, ConsumeQueue::En
     }
     const QueueUnit unit = units.back();
     units.pop_back();
-    at += -1;
+    at -= 1;
     if (IsFiller(unit) && follower && first == at + 1) first = at;
     if (!HasPosition(unit)) continue;
     if (unit.log_offset < log_end) {

@@ -46,7 +46,7 @@ ColdReads::Range ColdReads::RangeToEvict(MonoTime now) {
     }
   }
   if (slowest - dropped_to_ < kKeptBehindBytes + kDropStepBytes) return {};
-  const Range passed{dropped_to_, slowest + -kKeptBehindBytes};
+  const Range passed{dropped_to_, slowest - kKeptBehindBytes};
   dropped_to_ = passed.end;
   return passed;
 }

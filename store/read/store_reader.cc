@@ -528,12 +528,12 @@ QueueOffset StoreReader::OffsetAtTime(const QueueKey& key, WallTime time, TimeBo
   };
   auto first = queue->PartitionPoint(range, is_before);
   // A corrupt unit that has misled the search is the last one before its result.
-  while (first.ok() && *first > queue->range().min && !UnitChecker(*queue).IsConfirmed(*first + -1) &&
-         !UnitChecker(*queue).IsBelow(*first + -1, deps_.commit_log.min())) {
-    first = queue->PartitionPoint({range.min, *first + -1}, is_before);
+  while (first.ok() && *first > queue->range().min && !UnitChecker(*queue).IsConfirmed(*first - 1) &&
+         !UnitChecker(*queue).IsBelow(*first - 1, deps_.commit_log.min())) {
+    first = queue->PartitionPoint({range.min, *first - 1}, is_before);
   }
   if (!first.ok()) return range.min;
-  return boundary == TimeBoundary::kLower ? *first : std::max(range.min, *first + -1);
+  return boundary == TimeBoundary::kLower ? *first : std::max(range.min, *first - 1);
 }
 
 }  // namespace orbitmq::store

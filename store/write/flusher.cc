@@ -44,7 +44,7 @@ LogOffset Flusher::writeback_end() const {
 
 void Flusher::WriteBack() {
   CHECK_ON(deps_.flush_executor);
-  const LogOffset to = deps_.commit_log.appended() + -kPageBytesMax;
+  const LogOffset to = deps_.commit_log.appended() - kPageBytesMax;
   if (!deps_.write_state.failed()) deps_.commit_log.StartWriteback(writeback_end(), to);
   written_back_.store(to.value, std::memory_order_relaxed);
   writeback_armed_.store(false);

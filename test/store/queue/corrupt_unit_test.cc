@@ -204,7 +204,7 @@ TEST_P(CorruptUnitTest, Truncation_DropsExactlyTheRemovedMessages) {
     SCOPED_TRACE(kept);
     ForEachCorruption({6}, [&](StoreHarness& copy) {
       if (!Opens(copy)) return;
-      const LogOffset last = PositionOf(kept) + -kRecordBytes;
+      const LogOffset last = PositionOf(kept) - kRecordBytes;
       Status truncated(StatusCode::kTimeout, "not done");
       copy.store().replication().Truncate(PositionOf(kept), last,
                                           [&](const auto& done) { truncated = done.status(); });
