@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 
-orbitmq_program(NAME rpc_bench SRCS rpc_bench.cc DEPS remoting LIBS gflags)
 orbitmq_module(NAME store_load SRCS store_load.cc thread_times.cc DEPS store)
 orbitmq_program(NAME commit_log_bench SRCS commit_log_bench.cc disk_limits.cc
   DEPS store_load remoting LIBS gflags)
@@ -15,7 +14,7 @@ orbitmq_program(NAME sdk_load SRCS kafka/sdk_load.cc LIBS OrbitMQ::client)
 
 if(NOT ORBITMQ_BUILD_TESTS)
   # Only mqperf is part of the product.
-  set_target_properties(rpc_bench orbitmq_store_load commit_log_bench store_bench rebalance_bench sdk_load
+  set_target_properties(orbitmq_store_load commit_log_bench store_bench rebalance_bench sdk_load
     lite_load PROPERTIES EXCLUDE_FROM_ALL ON)
 else()
   enable_testing()

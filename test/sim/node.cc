@@ -92,7 +92,6 @@ void Node::Kill(SimEnv::Loss loss) {
 
 void Node::TearDown(SimEnv::Loss loss) {
   state_ = State::kDown;
-  down_since_ = world_.scheduler.now();
   DestroyProcess();
   env_->FinishKill(loss);
   world_.dead_process_envs.push_back(std::move(env_));

@@ -79,7 +79,6 @@ class Node {
   SimHost& host() { return host_; }
   // The number of starts. Identifies the current process.
   int64_t incarnation() const { return host_.incarnations; }
-  MonoTime down_since() const { return down_since_; }
 
   static constexpr Duration kStopTimeMax = std::chrono::seconds(20);
 
@@ -100,7 +99,6 @@ class Node {
   const NodeKind kind_;
   SimHost host_;
   State state_ = State::kDown;
-  MonoTime down_since_{};
   std::unique_ptr<SimEnv> env_;
 };
 

@@ -74,7 +74,6 @@ class StoreHistory final {
   // Returns the request that contains record `number`, or null if it was never sent.
   const Sent* Find(int64_t number) const;
   LogOffset flushed() const { return flushed_; }
-  int64_t next_number() const { return next_number_; }
   size_t acked_records() const;
 
  private:
