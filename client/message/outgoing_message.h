@@ -64,6 +64,7 @@ struct OutgoingMessage {
   std::shared_ptr<const MessageQueue> earlier_queue;  // FailedSend::queue, if this is a resend.
   // If not null, it is set before the send completes with an error, and must live until the completion.
   std::shared_ptr<const FailedSend>* failure = nullptr;
+  std::shared_ptr<std::string> positions;  // May be null. See ClientObserver::SendState::positions.
 };
 
 // The producer options that affect encoding. Threads: any.

@@ -127,13 +127,13 @@ void ProducerCore::Enqueue(OutgoingMessage&& outgoing, SendTarget&& target, Send
   outgoing.waits_for_quota =
       call.mode == SendMode::kAsync && options_.when_full == WhenFull::kWait && !outgoing.earlier_queue;
   outgoing.failure = call.failure;
+  outgoing.positions = std::move(call.positions);
   SendRecord send{.key = call.key, .timeout = call.timeout, .key_hash = target.key_hash};
   send.solo = std::make_unique<SoloSend>(SoloSend{.done = std::move(call.done),
                                                   .message = std::move(outgoing),
                                                   .target = std::move(target),
                                                   .blocking = call.mode == SendMode::kBlocking,
-                                                  .blocks_key = call.blocks_key,
-                                                  .positions = std::move(call.positions)});
+                                                  .blocks_key = call.blocks_key});
   accumulator_->AddSolo(topic, std::move(send));
 }
 

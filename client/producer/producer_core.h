@@ -124,7 +124,7 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
     bool half = false;
     bool over_budget = false;                                   // See SoloSend.
     OrderedKeys::When blocks_key = OrderedKeys::When::kAlways;  // See SoloSend.
-    std::shared_ptr<std::string> positions{};                   // See SoloSend.
+    std::shared_ptr<std::string> positions{};                   // See OutgoingMessage.
   };
 
   void StartOnLoop();

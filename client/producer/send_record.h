@@ -29,7 +29,6 @@ struct SoloSend {
   bool blocking = false;     // Its caller waits, so it is not paced.
   bool over_budget = false;  // No memory is reserved for this rejected send, so it must not wait.
   OrderedKeys::When blocks_key = OrderedKeys::When::kAlways;  // If it fails without storing anything.
-  std::shared_ptr<std::string> positions{};  // May be null. See ClientObserver::SendState::positions.
 };
 
 // What only some of the other sends need.

@@ -469,6 +469,7 @@ void Sender::OnReply(const OperationPtr& op, Result<net::SendReply> reply, MonoT
   }
   if (!reply.ok()) return RetryOrFail(op, reply.status());
   op->positions = std::move(reply->header.orbitmq_positions);
+  if (op->message.positions) *op->message.positions = op->positions;
   SendResult result = op->ResultOf(*std::move(reply), settings_.name_space);
   if (op->message.ordered && result.status != SendStatus::kOk) {
     // If a failover lost this message, the next one of its key would be stored in its place.

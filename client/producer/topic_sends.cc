@@ -475,7 +475,6 @@ void TopicSends::OnResult(const std::shared_ptr<SendRequest>& request, Result<Se
   PumpSoon();
   if (SendRecord& first = list.records.front(); first.solo) {
     context_.pending->Remove(first.serial);
-    if (first.solo->positions) *first.solo->positions = std::move(request->operation.lock()->positions);
     return first.solo->done(std::move(result));
   }
   DeliverResults(context_, name_, {request, &list},
