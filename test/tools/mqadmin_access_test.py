@@ -369,10 +369,10 @@ def init_creates_private_files_and_a_context(fixture):
     assert fixture.json(*init)["created"] == []
     assert contents == {path.name: path.read_text() for path in directory.iterdir()}
     more = ("initSecurity", "--dir", directory, "--host", "mq2.example.com")
-    assert "not valid for mq2.example.com" in fixture.run(*more, code=1).stderr
-    (directory / "server.pem").unlink()
-    assert fixture.json(*more)["created"] == ["server.pem"]
-    openssl(*verify, "sslserver", "-verify_hostname", "mq2.example.com", "server.pem")
+    assert "server.pem" in fixture.run(*more).stdout
+    assert (directory / "server.key").read_text() == contents["server.key"]
+    for host in ("mq1.example.com", "mq2.example.com"):
+        openssl(*verify, "sslserver", "-verify_hostname", host, "server.pem")
     (directory / "cluster.key").unlink()
     assert "cluster.key is missing" in fixture.run(*more, code=1).stderr
     assert "the context secure exists" in fixture.run("initSecurity", "--dir", "unused", code=2).stderr
