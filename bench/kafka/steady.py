@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """bench/compare_kafka --steady: the latency of three replicas at a fixed rate, with a consumer at the tail.
 
-docs/reference/steady-performance.md describes the method, which follows the OpenMessaging Benchmark.
+docs/reference/kafka-performance.md describes the method, which follows the OpenMessaging Benchmark.
 """
 
 import itertools
@@ -31,7 +31,7 @@ def value_at(percentile, result, latency):
 
 class Comparison:
     ROWS = dict.fromkeys(FLUSH, (ORBITMQ, KAFKA, APACHE))
-    RESULTS, PAGE = 'steady-results.jsonl', report.ROOT / 'docs/reference/steady-performance.md'
+    RESULTS, PAGE = 'steady-results.jsonl', report.ROOT / 'docs/reference/kafka-performance.md'
     DEFAULTS = {'seconds': 60, 'warm_seconds': 600}
 
     def __init__(self, stack, options, needed):

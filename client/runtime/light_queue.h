@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Consumer support for light message queues (docs/features/light-queues.md).
+// Consumer support for light message queues (docs/features/lite-topics.md).
 #pragma once
 
 #include <string>

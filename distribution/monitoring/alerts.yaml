@@ -12,7 +12,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The server {{ $labels.instance }} does not respond."
-          runbook: docs/operating/alerts.md#orbitmqserverdown
+          runbook: docs/reference/alerts.md#orbitmqserverdown
 
       # NameServers list a master under id 0. Controllers also know a group that has no registered broker.
       - alert: OrbitMQNoMaster
@@ -24,7 +24,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The replica group {{ $labels.broker_name }} has no master and accepts no messages."
-          runbook: docs/operating/alerts.md#orbitmqnomaster
+          runbook: docs/reference/alerts.md#orbitmqnomaster
 
       # The errors of a single failover leave the range before the alert is due.
       - alert: OrbitMQSendsFailing
@@ -35,7 +35,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Sends at {{ $labels.node_id }} are failing: {{ $value | printf \"%.2f\" }} per second."
-          runbook: docs/operating/alerts.md#orbitmqsendsfailing
+          runbook: docs/reference/alerts.md#orbitmqsendsfailing
 
       # Only masters report these. The range bridges an election, and max() ignores a deposed master.
       - alert: OrbitMQTooFewInSyncReplicas
@@ -47,14 +47,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The replica group {{ $labels.node_id }} has fewer in-sync replicas than sends need."
-          runbook: docs/operating/alerts.md#orbitmqtoofewinsyncreplicas
+          runbook: docs/reference/alerts.md#orbitmqtoofewinsyncreplicas
 
       - alert: OrbitMQRepeatedElections
         expr: round(sum by (cluster, broker_name) (increase(rocketmq_controller_failovers_total[10m]))) >= 3
         labels: {severity: critical}
         annotations:
           summary: "The master of {{ $labels.broker_name }} has failed {{ $value }} times in ten minutes."
-          runbook: docs/operating/alerts.md#orbitmqrepeatedelections
+          runbook: docs/reference/alerts.md#orbitmqrepeatedelections
 
       - alert: OrbitMQNoControllerLeader
         expr: max by (job) (rocketmq_controller_leader) == 0
@@ -62,7 +62,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No controller of the job {{ $labels.job }} is the leader, so failover is not possible."
-          runbook: docs/operating/alerts.md#orbitmqnocontrollerleader
+          runbook: docs/reference/alerts.md#orbitmqnocontrollerleader
 
       # One alert per replica group. Without controllers, only the brokers report the state of replication.
       - alert: OrbitMQReplicaOutOfSync
@@ -77,7 +77,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A replica of {{ $labels.broker_name }} is down, disconnected or lagging."
-          runbook: docs/operating/alerts.md#orbitmqreplicaoutofsync
+          runbook: docs/reference/alerts.md#orbitmqreplicaoutofsync
 
       - alert: OrbitMQClusterTableStale
         expr: max by (job, instance) (rocketmq_cluster_table_age_seconds) > 30
@@ -85,7 +85,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The server {{ $labels.instance }} may have outdated users and quotas."
-          runbook: docs/operating/alerts.md#orbitmqclustertablestale
+          runbook: docs/reference/alerts.md#orbitmqclustertablestale
 
   - name: orbitmq-storage
     rules:
@@ -100,7 +100,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is filling up: {{ $value | humanizePercentage }} used."
-          runbook: docs/operating/alerts.md#orbitmqdiskfilling
+          runbook: docs/reference/alerts.md#orbitmqdiskfilling
 
       - alert: OrbitMQStoreNotWritable
         expr: rocketmq_store_writable == 0
@@ -108,7 +108,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The broker {{ $labels.instance }} cannot store messages."
-          runbook: docs/operating/alerts.md#orbitmqstorenotwritable
+          runbook: docs/reference/alerts.md#orbitmqstorenotwritable
 
       - alert: OrbitMQMessageUnreadable
         expr: rocketmq_store_readable == 0
@@ -116,7 +116,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The broker {{ $labels.instance }} has a corrupt or unreadable message."
-          runbook: docs/operating/alerts.md#orbitmqmessageunreadable
+          runbook: docs/reference/alerts.md#orbitmqmessageunreadable
 
       # A counter by topic and group appears with its first event, which increase() alone would miss. The
       # condition on `up` keeps old counts from looking new after a gap in the scrapes.
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: >-
             Retention deleted messages of {{ $labels.topic }} before {{ $labels.consumer_group }} read them.
-          runbook: docs/operating/alerts.md#orbitmqunreadmessagesdeleted
+          runbook: docs/reference/alerts.md#orbitmqunreadmessagesdeleted
 
       # Only the replica that is backed up has the time. The range bridges its outage or replacement.
       - alert: OrbitMQBackupTooOld
@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The newest backup of {{ $labels.node_id }} is {{ $value | humanizeDuration }} old."
-          runbook: docs/operating/alerts.md#orbitmqbackuptooold
+          runbook: docs/reference/alerts.md#orbitmqbackuptooold
 
       # An archive is lost with its group's disks, unless the group has a backup. The range bridges a restart.
       - alert: OrbitMQBackupMissing
@@ -151,7 +151,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node_id }} uses tiered storage, but has no backup."
-          runbook: docs/operating/alerts.md#orbitmqbackupmissing
+          runbook: docs/reference/alerts.md#orbitmqbackupmissing
 
       - alert: OrbitMQCertificateExpiring
         expr: >
@@ -162,7 +162,7 @@ groups:
           summary: >-
             The certificate {{ $labels.subject }} of {{ $labels.instance }} has
             {{ $value | printf "%.0f" }} days left.
-          runbook: docs/operating/alerts.md#orbitmqcertificateexpiring
+          runbook: docs/reference/alerts.md#orbitmqcertificateexpiring
 
   - name: orbitmq-applications
     rules:
@@ -178,7 +178,7 @@ groups:
           summary: >-
             The group {{ $labels.consumer_group }} is {{ $value | humanize }} messages behind on
             {{ $labels.topic }} and falling further behind.
-          runbook: docs/operating/alerts.md#orbitmqconsumerlaggrowing
+          runbook: docs/reference/alerts.md#orbitmqconsumerlaggrowing
 
       - alert: OrbitMQDeliveryOverdue
         expr: >
@@ -191,7 +191,7 @@ groups:
           summary: >-
             Delayed messages, timers or retries at {{ $labels.node_id }} are
             {{ $value | humanizeDuration }} overdue.
-          runbook: docs/operating/alerts.md#orbitmqdeliveryoverdue
+          runbook: docs/reference/alerts.md#orbitmqdeliveryoverdue
 
       - alert: OrbitMQDeadLetters
         expr: >
@@ -202,7 +202,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.consumer_group }} failed to process messages of {{ $labels.topic }}."
-          runbook: docs/operating/alerts.md#orbitmqdeadletters
+          runbook: docs/reference/alerts.md#orbitmqdeadletters
 
       - alert: OrbitMQLimitNearlyReached
         expr: rocketmq_limit_used / rocketmq_limit_capacity > 0.8
@@ -211,7 +211,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit on {{ $labels.limit }}.
-          runbook: docs/operating/alerts.md#orbitmqlimitnearlyreached
+          runbook: docs/reference/alerts.md#orbitmqlimitnearlyreached
 
   # Only brokers with tiered storage export these metrics.
   - name: orbitmq-tiered-storage
@@ -224,7 +224,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The uploads of {{ $labels.node_id }} are {{ $value | humanizeDuration }} behind."
-          runbook: docs/operating/alerts.md#orbitmqarchivelagging
+          runbook: docs/reference/alerts.md#orbitmqarchivelagging
 
       - alert: OrbitMQArchiveErrors
         expr: increase(rocketmq_archive_errors_total[5m]) > 0
@@ -232,7 +232,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Tiered storage keeps reporting {{ $labels.operation }} errors on {{ $labels.instance }}."
-          runbook: docs/operating/alerts.md#orbitmqarchiveerrors
+          runbook: docs/reference/alerts.md#orbitmqarchiveerrors
 
       # The maximum keeps an old gap from looking new when a new replica learns of it.
       - alert: OrbitMQArchiveGap
@@ -242,4 +242,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node_id }} deleted messages before it had uploaded them to tiered storage."
-          runbook: docs/operating/alerts.md#orbitmqarchivegap
+          runbook: docs/reference/alerts.md#orbitmqarchivegap

@@ -18,7 +18,7 @@
 
 namespace orbitmq::net {
 
-// One line of the audit log. docs/operating/access-control.md describes the fields.
+// One line of the audit log. docs/operating/access-control.md "Audit log" shows one.
 struct AuditEvent {
   std::string user{};
   std::string address{};

@@ -24,7 +24,7 @@ struct S3Address {
 };
 
 // Fails with kInvalidArgument. The text never quotes the input, in which a user may have put a secret.
-// Format: docs/operating/object-storage.md "Address".
+// Format: docs/operating/tiered-storage.md "Address".
 Result<S3Address> ParseS3Address(std::string_view text, const VariableLookup& variable);
 
 // The URL of one of Amazon's services, such as "sts", in the address's region.

@@ -17,7 +17,7 @@ std::optional<Result<S3Credentials>> StaticS3Credentials(FileSystem& files, cons
 // Finds credentials, and replaces temporary ones before they expire. A source that is configured but fails is
 // an error, so that requests never fall back to another identity. No error contains a secret.
 // Threads: `executor`, which must allow blocking, because files are read on it.
-// Format: docs/operating/object-storage.md "Credentials".
+// Format: docs/operating/tiered-storage.md "Credentials".
 class S3CredentialChain final {
  public:
   struct Dependencies {

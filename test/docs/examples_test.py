@@ -77,8 +77,10 @@ def main():
              for section in SECTIONS for path in (PROJECT / "docs" / section).glob("*.md")}
     examples = {path.name: path.read_text("utf-8") for path in (PROJECT / "example").glob("*.c*")}
     errors = list(find_errors(pages, examples))
-    errors += find_spring_errors(pages)
-    errors += find_grpc_errors([PROJECT / "README.md", *(PROJECT / "docs/getting-started").glob("*.md")])
+    guides = list((PROJECT / "docs/getting-started").glob("*.md"))
+    guide_pages = {path.relative_to(PROJECT): path.read_text("utf-8") for path in guides}
+    errors += find_spring_errors(pages | guide_pages)
+    errors += find_grpc_errors([PROJECT / "README.md", *guides])
     report.expect("the excerpts match the examples", not errors, "\n".join(errors))
     return report.finish()
 

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/operating/kubernetes-maintenance.md on a real control plane, under load.
+"""Follows docs/operating/kubernetes.md on a real control plane, under load.
 
 usage: kubernetes_test.py BUILD_DIR [CASE...]    Needs root. The cases build on each other.
 The pods' logs are kept in BUILD_DIR/kubernetes-logs.
@@ -320,8 +320,9 @@ def group_is_restored_from_the_backup(cluster):
     with cluster.nodes.tolerating_failed_hooks():
         kubectl("scale", "statefulset/orbitmq-broker-a", "--replicas=0")
         cluster.wait(lambda: not pods("orbitmq/group=broker-a"), "broker-a has stopped")
-    page = (DISTRIBUTION.parent / "docs/operating/kubernetes-maintenance.md").read_text()
-    kubectl("create", "-f", "-", input=textwrap.dedent(re.search("```yaml\n(.*?)```", page, re.S)[1]))
+    page = (DISTRIBUTION.parent / "docs/operating/kubernetes.md").read_text()
+    section = page.partition("## Restore a replica group")[2]
+    kubectl("create", "-f", "-", input=textwrap.dedent(re.search("```yaml\n(.*?)```", section, re.S)[1]))
     kubectl("wait", "pod/restore", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=120s")
     kubectl("delete", "pod/restore", "pvc/data-orbitmq-broker-a-1", "pvc/data-orbitmq-broker-a-2")
     group = ("-a", NAMESRV.split(":")[0] + ":9878", "-bn", "broker-a")

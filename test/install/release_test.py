@@ -132,8 +132,8 @@ class Client:
 
 @case
 def tarball_has_the_documented_directories(fixture):
-    page = (DISTRIBUTION.parent / "docs/operating/tarball.md").read_text()
-    names = re.findall(r"(?m)^\| `([^`]+)`", page.partition("## Build it")[0])
+    page = (DISTRIBUTION.parent / "docs/getting-started/install.md").read_text()
+    names = re.findall(r"(?m)^\| `([^`]+)`", page)
     assert names and all(any((fixture.prefix / name).iterdir()) for name in names), names
 
 

@@ -86,7 +86,7 @@ def gcc_8_program_links_librocketmq_and_catches_its_exceptions(unpacked):
         specs.unlink()  # It would add the compiler's libraries to the run path.
     write_script(unpacked.work / "path/g++", compiler / "bin/x86_64-conda-linux-gnu-g++")
     (unpacked.work / "app.cpp").symlink_to(ROOT / "test/client/cpp/cpp_api_cases.cc")
-    page = (ROOT / "docs/operating/tarball.md").read_text()
+    page = (ROOT / "docs/getting-started/install.md").read_text()
     command = re.search(r"(?m)^g\+\+ app\.cpp .*(?:\\\n.*)*?(?=\n```)", page)[0]
     run("sh", "-c", command, cwd=unpacked.work,
         env={"PATH": f"{unpacked.work}/path:/usr/bin", "ORBITMQ": unpacked.prefix})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs nginx and HAProxy with the configurations in docs/operating/load-balancers.md."""
+"""Runs nginx and HAProxy with the configurations in docs/operating/networking.md."""
 
 import os
 import pathlib
@@ -9,7 +9,7 @@ import socket
 from harness import check, free_ports, servers, until
 from interop.popping import TIMEOUT_SECONDS
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / 'docs/operating/load-balancers.md'
+PAGE = pathlib.Path(__file__).resolve().parents[2] / 'docs/operating/networking.md'
 # HAProxy connects from this address, and clients from 127.0.0.1.
 HAPROXY_SOURCE = '127.0.0.2'
 # Replaces Debian's nginx.conf, to run a single process that writes only to its own directory.
@@ -32,8 +32,9 @@ http {
 
 
 def from_manual(language, replacements):
-    """Returns the page's first code block in this language, with the example's addresses replaced."""
-    text = re.search('^```%s\n(.*?)^```$' % language, PAGE.read_text('utf-8'), re.M | re.S)[1]
+    """Returns the section's first code block in this language, with the example's addresses replaced."""
+    section = PAGE.read_text('utf-8').partition('\n## Load balancers\n')[2]
+    text = re.search('^```%s\n(.*?)^```$' % language, section, re.M | re.S)[1]
     for old, new in replacements.items():
         check(old in text, 'the configuration does not contain ' + old, text)
         text = text.replace(old, new)

@@ -12,7 +12,7 @@ from harness.certificates import make_certificates
 from interop.context import SHORT_DELAYS
 
 PROJECT = pathlib.Path(__file__).resolve().parents[2]
-PAGE = PROJECT / 'docs/operating/integrations.md'
+PAGE = PROJECT / 'docs/getting-started/integrations.md'
 HOSTS = ('127.0.0.11', '127.0.0.12', '127.0.0.13')
 CLIENT_ADDRESS = '127.0.0.1'  # The source of a connection to any of the HOSTS.
 # The generated ports, and their distances from the first free port. A broker also takes 10909 and 10912.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/operating/rolling-migration.md: from Apache RocketMQ to OrbitMQ and back, under load.
+"""Follows docs/operating/migration.md: from Apache RocketMQ to OrbitMQ and back, under load.
 
 The cluster has two NameServers, an ASYNC_MASTER and a slave. Every server keeps its address, configuration
 file and data directory. The same Java producers and consumer run from the first step to the last.

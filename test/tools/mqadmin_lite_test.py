@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/operating/lite-topics.md on two replica groups. The cases build on each other.
+"""Follows docs/features/lite-topics.md on two replica groups. The cases build on each other.
 
 usage: mqadmin_lite_test.py BIN_DIR
 """

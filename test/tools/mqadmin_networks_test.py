@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/operating/addresses.md: brokers behind port mappings, with internal and external clients.
+"""Follows docs/operating/networking.md: brokers behind port mappings, with internal and external clients.
 
 The brokers listen on 127.0.0.2, and are reached only through mappings: on 127.0.0.1 by servers and internal
 clients, and on 127.0.0.3 by external clients. Each case builds on the previous ones.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The limits of the console. docs/operating/console-setup.md lists them for operators.
+// The limits of the console. docs/operating/console.md lists those that users can meet.
 #pragma once
 
 #include <chrono>

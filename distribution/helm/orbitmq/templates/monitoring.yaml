@@ -51,7 +51,7 @@ spec:
           labels: {severity: critical, reason: no-target}
           annotations:
             summary: "The pod {{ `{{ $labels.instance }}` }} is pending or missing."
-            runbook: docs/operating/alerts.md#orbitmqserverdown
+            runbook: docs/reference/alerts.md#orbitmqserverdown
 {{- else }}
 apiVersion: v1
 kind: ConfigMap

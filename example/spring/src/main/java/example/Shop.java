@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Sends an order, and ships the topic's orders until it is stopped. See docs/operating/integrations.md.
+// Sends an order, and ships the topic's orders until stopped. See docs/getting-started/integrations.md.
 package example;
 
 import org.apache.rocketmq.spring.annotation.RocketMQMessageListener;
