@@ -12,3 +12,5 @@ orbitmq_script_test(NAME compatibility_doc LABEL lint PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/compatibility_doc_test.py")
 orbitmq_script_test(NAME example_excerpts LABEL lint PARALLEL
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py")
+orbitmq_script_test(NAME readme_translation LABEL lint PARALLEL
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/translation_test.py")

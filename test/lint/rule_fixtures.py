@@ -154,7 +154,7 @@ VIOLATIONS = {
         {"docs/x/A.md": "", "docs/x/B.md": "", "docs/x/README.md": "[b](B.md)\n",
          "docs/README.md": "[x](x/README.md)\n"},
     ],
-    "document-size": [{"README.md": "x" * 8001}, {"docs/A.md": "x" * 17000}],
+    "document-size": [{"README.md": "x" * 9001}, {"docs/A.md": "x" * 17000}],
     "house-words": [_source("// Start anew."), _source("int kJobsAtOnce;"), _source("bool under_way_;"),
                     _source("// Stop at\n// once."), _source("class HAFigures;"), _source("int kDuty2;"),
                     {"broker/master_duty.h": H}, {"docs/A.md": "The slave heals its log.\n"}],
