@@ -97,7 +97,8 @@ struct PollResult {
   std::vector<MessageQueue> assigned{};
 
   // Queues being revoked from this member. Commit them immediately: commits are accepted until the next poll
-  // and for at most 3 s after the rebalance, but the next owner reads the offset after only 0.5 s.
+  // and for at most 3 s after the rebalance, and the next owner waits for them. If that member or the broker
+  // is Apache's, it does not wait.
   std::vector<MessageQueue> revoked{};
 
   // Queues whose position the broker has moved, because of an offset reset or because a failover shortened
