@@ -8,10 +8,11 @@ usage() {
 Usage: distribution/release.sh --key FILE [--tag TAG] [CMAKE_ARGUMENT...]
        distribution/release.sh --tarball-only [--arm64] [CMAKE_ARGUMENT...]
 
-Writes the tarballs, images, SBOMs, Debian packages, Helm chart and signed checksums to build/dist/release.
+Writes the tarballs, images, SBOMs, sources of LGPL libraries, Debian packages, Helm chart and signed
+checksums to build/dist/release.
 
   --key FILE       the private key to sign with: ECDSA or RSA, in PEM format
-  --tag TAG        fail unless TAG is "v" followed by the project's version
+  --tag TAG        fail unless TAG is "v" followed by the project's version, which the changelog dates
   --tarball-only   write only the amd64 tarball, SBOM and image build context, unsigned, to build/dist
   --arm64          with --tarball-only: cross-build for arm64, and test the result under qemu-user
   CMAKE_ARGUMENT   passed to CMake, for example -DCMAKE_CXX_FLAGS_RELEASE=-O0
@@ -107,6 +108,8 @@ check_release() {
   done
   command -v openssl >/dev/null || orbitmq_install_packages release
   distribution/release/sign.sh "$key"
+  [ -z "$tag" ] || grep -qE "^## ${version//./\\.} \([0-9]{4}-[0-9]{2}-[0-9]{2}\)$" CHANGELOG.md ||
+    fail "the release notes come from CHANGELOG.md; give their section the heading '## $version (YYYY-MM-DD)'"
   check_library_updates
   command -v helm >/dev/null || fail "helm is not in PATH; install Helm 3 or 4, which Debian does not package"
   if [ -e .git ]; then
@@ -144,6 +147,7 @@ for architecture in amd64 arm64; do
   distribution/release/image.sh "build/dist/image-$architecture" "$architecture" "$version" \
     "$staged/orbitmq-$version-image-$architecture.tar"
 done
+distribution/release/sources.py "$staged/orbitmq-$version-lgpl-sources.tar" "$staged"/*.cdx.json
 cmake --build build/package --target server tools sdk rocketmq
 cpack --config build/package/CPackConfig.cmake -B "$scratch/debian"
 mv "$scratch"/debian/*.deb "$staged"

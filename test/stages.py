@@ -118,7 +118,8 @@ def stages():
     result += sanitized(("asan-unit", "unit", "asan"), ("asan-sim", "sim", "asan"),
                         ("injected", "injected", "asan"), ("races", "races", "tsan"),
                         ("tsan", "tsan", "tsan"))
-    result.append(Stage("workflow", [Command(["actionlint"], MINUTE)], tree=None))
+    result.append(Stage("workflow", [Command(["actionlint"], MINUTE),
+                                     Command(["test/install/publish_test.py"], 15 * MINUTE)], tree=None))
     result.append(Stage("site", [Command([sys.executable, "docs/build_site.py"], 15 * MINUTE)], tree=None))
     result.append(Stage("coverage", [Command([sys.executable, "test/coverage.py"], 60 * MINUTE)], tree=None))
     for name in SUITES["release"][3:SUITES["release"].index("clang-tests")]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# docs/internals/releasing.md lists the secrets that this workflow needs.
+# docs/internals/releasing.md lists what the repository's owner must set up for this workflow.
 name: Release
 
 on:
@@ -52,3 +52,36 @@ jobs:
           name: orbitmq-${{ github.ref_name }}
           path: build/dist/release
           if-no-files-found: error
+          # A rerun uploads under the same name.
+          overwrite: true
+
+  # This job is separate so that the build cannot write to the repository, and this job cannot read the key.
+  publish:
+    needs: artifacts
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    permissions:
+      contents: write
+      packages: write
+    container:
+      # test/install/publish_test.py tests Debian's gh and Buildah.
+      image: debian:12
+      options: --privileged
+    steps:
+      - name: Install the tools
+        run: |
+          apt-get -q update
+          apt-get -q install -y --no-install-recommends buildah ca-certificates gh git python3
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: orbitmq-${{ github.ref_name }}
+          path: artifacts
+      - name: Create the release, and push the image
+        env:
+          GH_TOKEN: ${{ github.token }}
+          REGISTRY: ${{ vars.RELEASE_REGISTRY }}
+        run: distribution/release/publish.py artifacts "${REGISTRY:?set the variable RELEASE_REGISTRY}"
