@@ -343,7 +343,7 @@ Result<std::string> AwaitConsoleUrl(Env& env, process::ChildProcess& console) {
   }
 }
 
-// The console is a child process, so that the broker needs none of the tools' code (decision 0144). The
+// The console is a child process, so that the broker needs none of the tools' code (decision 0168). The
 // broker is useful without it, so a failure is only a warning. Returns null in that case.
 std::unique_ptr<process::ChildProcess> StartConsole(Env& env, std::vector<std::string> arguments,
                                                     const namesrv::Namesrv& nameserver) {

@@ -20,7 +20,7 @@ class ClientSession;
 struct SessionShard;
 
 // Serves apache.rocketmq.v2.MessagingService, the protocol of RocketMQ's 5.x clients, on grpcServerPort
-// (decision 0143). It authenticates each call and passes it to the session of its client, which translates it
+// (decision 0154). It authenticates each call and passes it to the session of its client, which translates it
 // into remoting requests.
 //
 // Threads: calls arrive on all I/O executors, and a leaf lock guards the table of sessions. Call BeginStop

@@ -20,7 +20,7 @@ namespace orbitmq::broker {
 
 // Tracks the progress of one consumer (a group on one connection) through the messages it has popped. The
 // Java push consumer prefetches, and silently drops messages whose invisible time expires in its local queue.
-// The broker infers this from the order of deliveries and acks (decision 0120).
+// The broker infers this from the order of deliveries and acks (decision 0150).
 //
 // Threads: the pop service's executor.
 class PopConsumer final {

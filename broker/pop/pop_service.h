@@ -21,7 +21,7 @@
 namespace orbitmq::broker {
 
 // The pop service. Consumers receive messages from any queue and acknowledge each one; a message that is not
-// acknowledged in time is redelivered (decision 0095). This class accepts requests and drives five
+// acknowledged in time is redelivered (decision 0172). This class accepts requests and drives five
 // components: PopTracker tracks in-flight messages, PopJournal persists that state, PopPolls delivers
 // messages, PopRetries handles acks and expiries, and LiteDelivery assigns lite topics to clients.
 //

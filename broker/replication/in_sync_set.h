@@ -26,7 +26,7 @@ namespace orbitmq::broker {
 //      That includes the agreed set and the members of proposals with an unknown outcome.
 //   2. A slave is proposed only when it has every confirmed record and every record from earlier masters.
 //   3. No proposal shrinks the set below Rules::min_replicas, and none removes a replica while fewer than
-//      that many are working (decision 0122).
+//      that many are working (decision 0106).
 class InSyncSet final {
  public:
   struct Rules {

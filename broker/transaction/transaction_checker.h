@@ -16,7 +16,7 @@ namespace orbitmq::broker {
 //
 // Threads: the service's executor.
 // Invariant: a check counts towards transactionCheckMax, and is recorded in the log, only after the producer
-// has had a whole transactionCheckInterval to respond to this master (decision 0150).
+// has had a whole transactionCheckInterval to respond to this master (decision 0118).
 class TransactionChecker final {
  public:
   TransactionChecker(const MasterService::Dependencies& deps, TransactionTracker& tracker)

@@ -8,7 +8,7 @@
 
 namespace orbitmq::client {
 
-// Chooses how many messages a queue requests (decision 0170). Brokers ignore maxMsgBytes, so only the count
+// Chooses how many messages a queue requests (decision 0128). Brokers ignore maxMsgBytes, so only the count
 // can limit the size of a response.
 //
 // Threads: owned by the client's loop.

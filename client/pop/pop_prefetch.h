@@ -13,7 +13,7 @@
 namespace orbitmq::client {
 
 // Buffers the messages that a simple consumer has prefetched for later Receive calls, and estimates how many
-// to prefetch (decision 0108).
+// to prefetch (decision 0097).
 //
 // Threads: thread-safe, so a Receive served from the buffer needs no thread switch. Does not read the clock.
 // Invariant: no message is returned more than kBufferTimeMax after its pop was sent. The pop extends the

@@ -16,7 +16,7 @@
 
 namespace orbitmq::client {
 
-// Ordered delivery for a push consumer (decision 0098). Submits the oldest messages of a queue to the pool as
+// Ordered delivery for a push consumer (decision 0129). Submits the oldest messages of a queue to the pool as
 // one "run": a sequence of listener calls that a single thread makes until one fails.
 //
 // Threads: owned by the loop. Must have the same owner as the GroupMember.

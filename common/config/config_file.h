@@ -11,7 +11,7 @@
 
 namespace orbitmq {
 
-// Where a server keeps the options that were changed at run time (decisions 0026 and 0164). All functions
+// Where a server keeps the options that were changed at run time (decision 0026). All functions
 // below block.
 //
 // `changes` is a properties file. Beside each KEY, it has KEY.configured with the value that `config` had at

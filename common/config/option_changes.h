@@ -25,7 +25,7 @@ struct UnsavedOption {
 
 // Tracks which options of a server were changed at run time, to find the changes that a restart would undo.
 // It reads the configuration file for every query instead of remembering whether a write succeeded, because
-// an operator or a configuration management tool may edit the file later (decision 0133).
+// an operator or a configuration management tool may edit the file later (decision 0026).
 //
 // Threads: one executor, which may block.
 class OptionChanges final {

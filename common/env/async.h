@@ -18,7 +18,7 @@
 
 namespace orbitmq {
 
-// Coroutines for a sequence of asynchronous steps (decision 0124). Each step allocates and posts a task, so
+// Coroutines for a sequence of asynchronous steps (decision 0001). Each step allocates and posts a task, so
 // the remoting send and pull paths use callbacks.
 //
 //   Async<int64_t> Consumer::Length(Queue queue) {

@@ -41,7 +41,7 @@ struct UserUsage {
 // Any holder may use the first 90 % of the capacity. The rest is reserved for holders that have less than a
 // thousandth of it, so that a few large consumers cannot lock out a newcomer. In addition, a user may
 // hold 95 % of what the other users leave, however many connections they open. Use that no user is known to
-// hold, for example after a restart, counts against each user who has more than a thousandth (decision 0146).
+// hold, for example after a restart, counts against each user who has more than a thousandth (decision 0125).
 //
 // A resource is accounted in one of three ways: by Reserve, if it is released again; by AdmitCreation, if it
 // outlives the connection that creates it; or by its owner, which then calls Check. All of them fail with

@@ -13,7 +13,7 @@
 namespace orbitmq::controller {
 
 // Tells NameServers and controllers which clusters exist, and access control which cluster a request concerns
-// (decision 0162).
+// (decision 0159).
 //
 // Threads: the controller's executor, except TargetOf.
 class ClusterDirectory final {

@@ -48,7 +48,7 @@ Status CheckDesignatedMaster(const GroupState& group, BrokerId id);
 
 // Returns the group's record for the next epoch. The other in-sync replicas stay in the set if they are
 // healthy, so that the new master's first message is stored on as many machines as the old master's last one.
-// If that would leave fewer than minInSyncReplicas, all of them stay and remain eligible (decision 0122).
+// If that would leave fewer than minInSyncReplicas, all of them stay and remain eligible (decision 0106).
 // Fails if the epoch numbers are exhausted.
 Result<GroupRecord> Elect(const GroupState& group, BrokerId master);
 

@@ -30,7 +30,7 @@ struct RequestTarget {
   std::string topic{};  // If set, a normal user needs the right on this topic instead of the cluster.
 };
 
-// The access control of a NameServer or controller (decisions 0131 and 0162). Anyone may send a request of
+// The access control of a NameServer or controller (decisions 0130 and 0159). Anyone may send a request of
 // Scope::kPublic, and servers and the recovery account may send all. With controllers, a cluster's users have
 // rights on that cluster. Without them, the super users that the options name may do everything.
 // On a connection that is exempt from TLS, every request that is not public needs a normal user's signature,

@@ -16,7 +16,7 @@
 
 namespace orbitmq::net {
 
-// A NameServer's or controller's copies of the users of all clusters (decision 0162). They exist only in
+// A NameServer's or controller's copies of the users of all clusters (decision 0159). They exist only in
 // memory and come only from the controllers' leader, so a restart cannot bring back an old password.
 //
 // Threads: any, except its own executor.

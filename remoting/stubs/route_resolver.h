@@ -28,7 +28,7 @@ struct ResolvedRoute {
   AwaitedQueues awaited{};  // For HashRingOf.
 };
 
-// Reads from a set of NameServers, some of which may be down, hung or stale (decisions 0116 and 0151). Every
+// Reads from a set of NameServers, some of which may be down, hung or stale (decision 0151). Every
 // program uses it; the lint rule namesrv-reads keeps other code from trusting a single NameServer.
 //
 // A lookup asks all NameServers and takes each replica group from the response that knows it best. It fails

@@ -15,7 +15,7 @@
 
 namespace orbitmq::net {
 
-// Bounds the number and the memory of the connections whose peers have not authenticated (decision 0145).
+// Bounds the number and the memory of the connections whose peers have not authenticated (decision 0126).
 // Beyond either bound it closes the oldest connection of the address that holds the most, so an attacker
 // displaces its own connections and not those of a real client. An IPv6 /64 counts as one address.
 //

@@ -6,7 +6,7 @@
 
 namespace orbitmq::store {
 
-// Checks the log offsets in consume queue units, which have no checksum, against the log (decision 0180).
+// Checks the log offsets in consume queue units, which have no checksum, against the log (decision 0179).
 //
 // Threads: any that may block.
 class RecordLocator final {

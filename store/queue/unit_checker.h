@@ -8,7 +8,7 @@
 namespace orbitmq::store {
 
 // Answers the questions about a queue where a corrupt unit could cost messages, by checking units against
-// their neighbours and the log (decision 0180). A stateless view; the queue must outlive it. Errors are those
+// their neighbours and the log (decision 0179). A stateless view; the queue must outlive it. Errors are those
 // of reading the files.
 //
 // Threads: any that may block.

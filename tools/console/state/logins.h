@@ -17,7 +17,7 @@
 namespace orbitmq::tools::console {
 
 // Decides whose workspace a request uses. The brokers verify the passwords, and the console has no
-// credentials of its own, so a visitor can never do more than the brokers allow them (decision 0142).
+// credentials of its own, so a visitor can never do more than the brokers allow them (decision 0168).
 //
 // Threads: any. Probe, LogIn and Maintain block.
 class Logins final {
