@@ -38,7 +38,7 @@ read_state() {
   while true; do
     state=$(as_root "$1" "$script") || fail "cannot ask $1 for the state of $2; check ssh and sudo"
     case $state in
-      current | outdated | failing) return ;;
+      current | outdated | failing) return 0 ;;
       starting) [ "$(date +%s)" -lt "$deadline" ] || fail "$2 on $1 is still starting" ;;
       *) fail "$2 on $1 is stopped; start it, or run deploy.sh if it is new" ;;
     esac
@@ -63,7 +63,7 @@ has_rejoined() {
     for other in $(if [ "$2" = namesrv ]; then layout controllers; else layout "$2"; fi); do
       [ "$other" != "$1" ] || continue
       verdict=$(mqadmin_as admin canStop -b "$(address_of "$other" "$2")" 2>&1) || continue
-      case $verdict in *"    $(address "$1" '')"*) ;; *) return ;; esac
+      case $verdict in *"    $(address "$1" '')"*) ;; *) return 0 ;; esac
     done
   fi
   printf '%s on %s has not rejoined; see journalctl -u %s there\n%s\n' \
@@ -74,7 +74,7 @@ has_rejoined() {
 # check_options HOST SERVER: a new release may reject an option.
 check_options() {
   case $2 in
-    console) return ;;
+    console) return 0 ;;
     namesrv) program=mqnamesrv ;;
     *) program=mqbroker ;;
   esac
