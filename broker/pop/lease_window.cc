@@ -8,7 +8,7 @@ namespace orbitmq::broker {
 namespace {
 
 // A fast consumer may prefetch this much work, which hides the latency of its receives.
-constexpr Duration kPrefetchTime = std::chrono::seconds(1);
+constexpr Duration kPrefetchTime = Millis(250);
 constexpr Duration kLeaseProbeDelayMin = std::chrono::seconds(30);
 
 }  // namespace
@@ -32,11 +32,13 @@ void LeaseWindow::RecordCompleted(MonoTime popped_at, int64_t count, MonoTime no
   if (round_count_ >= kSizeMin && now - round_start_ >= round_mean_) EndRound(now);
 }
 
+Duration LeaseWindow::TargetTime() const { return 2 * job_time_ + kPrefetchTime; }
+
 // While the consumer has idle threads, messages take no longer than a job, and the window doubles.
 void LeaseWindow::EndRound(MonoTime now) {
   // Jobs that have become slower shrink the window to its minimum, where their time is measured afresh.
   job_time_ = has_grown() ? std::min(job_time_, round_mean_) : round_mean_;
-  const Duration target = 2 * job_time_ + kPrefetchTime;
+  const Duration target = TargetTime();
   const std::chrono::duration<double> elapsed = std::max<Duration>(now - round_start_, Millis(1));
   const auto paced = static_cast<int64_t>(static_cast<double>(round_count_) * (target / elapsed));
   const bool had_grown = has_grown();
@@ -52,8 +54,11 @@ void LeaseWindow::EndRound(MonoTime now) {
 }
 
 size_t LeaseWindow::Available(MonoTime now) const {
+  // If jobs become slow, the round that would shrink the window ends only when they do.
+  const bool overdue = !counted_.empty() && now - counted_.begin()->first > 2 * TargetTime();
+  const int64_t size = overdue ? kSizeMin : size_;
   // Waiting for room for several messages saves receives.
-  if (const int64_t room = size_ - counted_total_; room >= std::min(size_ / 4, kSizeMin))
+  if (const int64_t room = size - counted_total_; room >= std::min(size / 4, kSizeMin))
     return static_cast<size_t>(room);
   // If all were lost on their way, only a later message can show it. The pauses double, so that a consumer
   // with very long jobs gets few such messages.

@@ -11,7 +11,7 @@ namespace orbitmq::broker {
 
 // Limits how many messages may wait in the local queue of a gRPC push consumer, so that other members of its
 // group get their share of a backlog (decision 0154). The limit is what the consumer completes in twice the
-// time of a job, plus a second. A message is "completed" when it is acknowledged or reported as failed.
+// time of a job, plus 250 ms. A message is "completed" when it is acknowledged or reported as failed.
 //
 // Clients start their jobs in the order of delivery. A message therefore stops counting once a later one is
 // complete, so neither a stuck job nor a lost response occupies the window for long.
@@ -29,6 +29,7 @@ class LeaseWindow final {
   bool has_grown() const { return size_ > kSizeMin; }
 
  private:
+  Duration TargetTime() const;
   void EndRound(MonoTime now);
 
   int64_t size_ = kSizeMin;

@@ -88,6 +88,18 @@ TEST(LeaseWindowTest, JobsBecomeSlow_TheWaitsInTheFullCacheAreNotTakenForTheirTi
   }
 }
 
+TEST(LeaseWindowTest, FastConsumerStopsCompleting_GetsNoMoreThanTheMinimum) {
+  LeaseWindow window;
+  MonoTime now = MonoTime{} + minutes(60);
+  window.AddHeld(now, 32);
+  window.RecordCompleted(now, 32, now + Millis(2));
+  window.AddHeld(now, -32);
+  now += seconds(1);
+  window.AddHeld(now, 32);
+  EXPECT_GT(window.Available(now), 1000u);
+  EXPECT_EQ(window.Available(now + seconds(1)), 0u);
+}
+
 TEST(LeaseWindowTest, JobsOfDifferentLengths_LeaveNoThreadIdle) {
   Random random(1);
   const std::function<Duration()> mixes[] = {
