@@ -387,6 +387,9 @@ WriteOutcome WriteMessage(ClientSession& session, net::GrpcCall& call, const Pop
   written.empty = false;
   if (delivery.auto_renew) written.pushed.push_back(delivery);
   if (delivery.auto_renew && !written.leasable) session.renewals().Add(delivery);
+  // A simple consumer reports no failure; it lets the invisible time expire.
+  if (!delivery.auto_renew && popped.record.reconsume_times > 0)
+    session.telemetry().RecordOutcome(delivery.topic, false);
   call.Write(std::move(encoded));
   return WriteOutcome::kWritten;
 }

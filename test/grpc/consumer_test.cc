@@ -288,6 +288,20 @@ TEST_F(GrpcConsumerTest, ConsumerWithoutSettings_IsAMember_AndReportsItsRates) {
   EXPECT_NEAR(info.status_table.at("T").consume_failed_tps, 0.1, 0.01);
 }
 
+TEST_F(GrpcConsumerTest, SimpleConsumerDoesNotAcknowledge_EachRedeliveryCountsAsAFailure) {
+  Send();
+  pb::ReceiveMessageRequest request = ReceiveRequest();
+  request.invisible_duration = pb::DurationOf(10'000);
+  ASSERT_EQ(app_->Receive(request).messages.size(), 1u);
+  app_->Idle(seconds(15));
+  ASSERT_EQ(app_->Receive(request).messages.size(), 1u);
+  app_->Idle(seconds(8));
+  const auto info = BodyOf<proto::ConsumerRunningInfo>(caller_->CallAt(
+      kMaster, proto::MakeRequest(RequestCode::kGetConsumerRunningInfo,
+                                  proto::GetConsumerRunningInfoRequestHeader{"G", "client"})));
+  EXPECT_NEAR(info.status_table.at("T").consume_failed_tps, 0.1, 0.01);
+}
+
 TEST_F(GrpcConsumerTest, OrderedGroup_BlocksItsQueue_UntilTheMessageIsADeadLetter) {
   PutGroup({.consume_message_orderly = true, .retry_max_times = 2});
   const pb::Settings settings = app_->Announce(ConsumerSettings()).commands->at(0).settings.value();

@@ -168,7 +168,10 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
   }
   const GroupQueue* worst = QueueBehind(snapshot);
   if (worst == nullptr) return DiagnoseGroupThatKeepsUp(snapshot);
-  if (worst->popped && worst->in_flight > 0 && worst->waited_ms > kSlowMs && !MakesProgress(snapshot)) {
+  const bool is_silent =
+      worst->popped && worst->in_flight > 0 && worst->waited_ms > kSlowMs && !MakesProgress(snapshot);
+  // Members that are busy with long jobs look the same as blocked ones, and leave a backlog undelivered.
+  if (is_silent && (Undelivered(*worst) == 0 || !snapshot.ordered_member.empty())) {
     return {
         GroupState::kStuck,
         StrCat("not acknowledged: a delivered message in ", Name(worst->queue), " is ",
@@ -182,7 +185,9 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
   return {GroupState::kSlow,
           StrCat("slow consumer: ", LagPhrase(TotalLag(snapshot)),
                  LagIsGrowing(snapshot) ? " and growing" : "", "; the slowest queue is ", Name(worst->queue),
-                 ", whose oldest unconsumed message is ", Seconds(worst->waited_ms), " s old"),
+                 ", whose oldest unconsumed message is ", Seconds(worst->waited_ms), " s old",
+                 is_silent ? "; no job has ended for a minute, so they are long or the listeners are blocked"
+                           : ""),
           RemedyForBacklog(snapshot, *worst)};
 }
 
