@@ -9,13 +9,25 @@ cd "$(dirname "$0")"
 # shellcheck source=distribution/cluster/lib/common.sh
 . ./lib/common.sh
 case ${1:-} in -h | --help) usage 0 ;; esac
-# shellcheck disable=SC2046 # One word for each host.
-[ $# -gt 0 ] || set -- $(all_hosts)
+everywhere=false
+if [ $# = 0 ]; then
+  everywhere=true
+  for host in $(all_hosts); do is_skipped "$host" || set -- "$@" "$host"; done
+fi
 for target in "$@"; do check_hosts "${target#*@}"; done
 
 failed=
 for target in "$@"; do
   echo "== $target"
-  run_installer "$target" "hosts/${target#*@}" || failed="$failed $target"
+  if is_skipped "${target#*@}" || ! run_installer "$target" "hosts/${target#*@}"; then
+    failed="$failed $target"
+  fi
 done
 [ -z "$failed" ] || fail "some hosts failed; fix the cause, and run: sh '$0'$failed"
+
+# Until new servers have elected their masters and shared the users, they look like a broken installation.
+is_working() { mqadmin_as admin doctor >/dev/null 2>&1; }
+if "$everywhere" && [ -r admin.credentials ] && [ -z "$(layout join)" ] && ! is_working; then
+  echo "waiting until the cluster works"
+  (retry 45 is_working) 2>/dev/null || echo "It does not work yet; mqadmin doctor shows why." >&2
+fi

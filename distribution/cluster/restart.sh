@@ -82,6 +82,13 @@ check_options() {
     fail "$2 on $1 would not start; correct the option and deploy it, or install the previous release"
 }
 
+# check_deployed HOST SERVER: otherwise the server would count as up to date without the operator's change.
+check_deployed() {
+  [ "$2" != console ] || return 0
+  [ "$(as_root "$1" "cksum </etc/orbitmq/$2.conf")" = "$(cksum <"hosts/$1/$2.conf")" ] ||
+    fail "$1 lacks the current configuration of $2; run deploy.sh first"
+}
+
 restart_host() {
   [ -z "$release" ] || run_installer "$user$1" "$release"
   vacated=false
@@ -97,7 +104,7 @@ restart_host() {
         if ! "$vacated" && [ "$server" != namesrv ] && [ "$server" != console ]; then
           mqadmin_as admin balanceMasters --avoid "$1"
           # Also without a move, because an interrupted run may have just made one.
-          echo "waiting $linger s for Apache's clients to follow"
+          echo "waiting $linger s, in case Apache's clients still use a master that was on $1"
           sleep "$linger"
           vacated=true
           await_can_stop "$1" "$server"
@@ -124,7 +131,7 @@ add_release_file() {
 
 finish() {
   [ -z "$release" ] || rm -r "$release"
-  ! "$incomplete" || echo "The restart is incomplete. Fix the cause, and run the same command again." >&2
+  ! "$incomplete" || echo "The restart is incomplete. Fix any error, and run the same command again." >&2
 }
 
 all=false install=false linger=30 timeout=300 release='' hosts='' restarted=0 incomplete=false
@@ -158,6 +165,7 @@ for host in ${hosts:-$(all_hosts)}; do
   for server in $(servers "$host"); do
     read_state "$host" "$server"
     states="$states $state"
+    "$all" || "$install" || check_deployed "$host" "$server"
   done
   case $states in
     *failing*) failing="$failing $host" ;;
@@ -177,7 +185,7 @@ mqadmin_as admin balanceMasters
 incomplete=false
 
 if [ "$restarted" = 0 ]; then
-  echo "No server needed a restart. Deploy your changes first, or pass --all."
+  echo "No server needed a restart. To restart them anyway, pass --all."
 else
   echo "Restarted servers: $restarted."
 fi

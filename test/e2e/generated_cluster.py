@@ -249,6 +249,7 @@ def cluster_is_healthy_and_rotates_its_secrets(sandbox):
 
     deploy()
     small = "--set=" + ",".join(SMALL_FILES.split())
+    brokers = []
     for name, program, *args in (("namesrv", "mqnamesrv"), ("broker-a", "mqbroker", small),
                                  ("broker-b", "mqbroker", small)):
         servers = []
@@ -260,6 +261,7 @@ def cluster_is_healthy_and_rotates_its_secrets(sandbox):
             servers.append(sandbox.start(*host.inside(BIN / program), "--strict", "-c", conf, *args))
         for server in servers:
             server.await_boot()
+        brokers += servers if program == "mqbroker" else []
     admin.await_health(6)
     # A new cluster raises its own format level.
     admin.mqadmin("updateTopic", "-c", "DefaultCluster", "-t", "chat", "-a", "+message.type=LITE")
@@ -284,6 +286,10 @@ def cluster_is_healthy_and_rotates_its_secrets(sandbox):
     # A controller must not mistake the security options in its file for errors.
     admin.mqadmin("updateControllerConfig", "-k", "notifyBrokerRoleChanged", "-v", "true")
     admin.await_health(6)
+    for broker in brokers:
+        broker.kill()
+    for port in (9876, 9878):
+        assert admin.accepts(f"{hosts[0].address}:{port}", "recovery", admin.password("recovery"))
 
 
 @case

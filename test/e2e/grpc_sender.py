@@ -20,5 +20,5 @@ for number in itertools.count():
     try:
         print("sent", producer.send(message).message_id, flush=True)
     except Exception as error:  # The client also raises plain Exceptions.
-        print("failed", repr(error)[:200], flush=True)
+        print("failed", time.strftime("%H:%M"), " ".join(repr(error).split())[:200], flush=True)
     time.sleep(0.1)

@@ -8,6 +8,7 @@ The cases build on each other. WORK_DIR keeps the machines' Debian between runs.
 usage: systemd_cluster.py BIN_DIR E2E_CLIENT WORK_DIR
 """
 
+import collections
 import json
 import os
 import pathlib
@@ -72,6 +73,7 @@ class Cluster(Workstation):
         self.init("--host", ",".join(self.hosts[:3]), "--prometheus", Hub.address,
                   "--shared-name", SHARED_NAME, "--console", "mq1,mq2")
         self.deploy()
+        self.mqadmin("doctor")
         self.await_health(self.broker_count)
         self.mqadmin("updateTopic", *CLUSTER, "-t", TOPIC, "-r", QUEUES, "-w", QUEUES)
         for user, *rights in (("shop", "--producer"), ("billing", "--consumer", "-g", "billing")):
@@ -126,13 +128,13 @@ class Cluster(Workstation):
         self.grpc_outcomes += iter(lambda: self.grpc_sender.next_line(0), None)
         self.grpc_sender.wait_for("^sent")
 
-    def rotate_ca(self, *skip):
-        assert "ca switch" in self.script("rotate", *skip, "ca")
-        assert "comes first" in self.script("rotate", *skip, "ca", "retire", code=1)
+    def rotate_ca(self):
+        assert "ca switch" in self.script("rotate", "ca")
+        assert "comes first" in self.script("rotate", "ca", "retire", code=1)
         self.restart_grpc_sender()
         for _ in range(2):  # Repeating a step must not take the next one.
-            assert "ca retire" in self.script("rotate", *skip, "ca", "switch")
-        assert "the rotation is complete" in self.script("rotate", *skip, "ca", "retire")
+            assert "ca retire" in self.script("rotate", "ca", "switch")
+        assert "the rotation is complete" in self.script("rotate", "ca", "retire")
 
     def expect_console(self, host):
         trust = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.files / "ca.pem"))
@@ -297,14 +299,16 @@ def disk_of_a_master_and_a_controller_is_replaced(cluster):
 
 @case
 def every_server_restarts_and_keeps_its_run_time_changes(cluster):
-    cluster.mqadmin("drainBroker", "-b", "broker-b", "--wait")
+    cluster.mqadmin("drainBroker", "-b", "broker-b")
     cluster.mqadmin("updateNamesrvConfig", "-k", "waitSecondsForService", "-v", 7)
     controllers = ("-a", ";".join(f"{host}:9878" for host in cluster.hosts[:3]))
     cluster.mqadmin("updateControllerConfig", *controllers, "-k", "enableElectUncleanMaster", "-v", "true")
     cluster.edit("all-brokers.conf", "flushDiskType", "fileReserveTime=100\nflushDiskType")
     assert "did you mean fileReservedTime" in cluster.run("sh", "cluster/deploy.sh", *cluster.init(), code=1)
     cluster.edit("all-brokers.conf", "fileReserveTime", "fileReservedTime")
-    assert cluster.deploy(*cluster.init()).count("needs a restart") == 6
+    changed = cluster.init()
+    assert "run deploy.sh first" in cluster.script("restart", code=1)
+    assert cluster.deploy(*changed).count("needs a restart") == 6
     assert cluster.deploy().count("needs a restart") == 6
     before = cluster.process_ids()
 
@@ -338,7 +342,8 @@ def upgrade_stops_at_a_broken_release_and_completes_with_a_good_one(cluster):
     cluster.expect_progress()
     good = cluster.build_release(3)
     output = cluster.script("restart", "--linger", 1, "--install", *good)
-    assert "Restarted servers: 11." in output and "The format level is unchanged" in output, output
+    # systemd may already have restarted the failing broker with the good program.
+    assert re.search("Restarted servers: 1[01].(?s:.*)The format level is unchanged", output), output
     assert "No server needed a restart" in cluster.script("restart", "--install", *good)
     cluster.expect_service()
     assert not before & cluster.process_ids() and len(set(cluster.masters())) == 2
@@ -353,8 +358,10 @@ def secrets_of_a_stolen_host_stop_working(cluster):
     cluster.on(stolen, "systemctl stop 'orbitmq-*'")
     assert "is not a host" in cluster.script("rotate", "--skip", "mq44", "key", code=2)
     assert "  admin\n  billing\n  shop\n  web\n" in cluster.script("rotate", *skip, "key")
-    cluster.script("rotate", *skip, "admin")
-    cluster.rotate_ca(*skip)
+    # The scripts remember the host, although it still accepts ssh.
+    cluster.script("rotate", "admin")
+    cluster.rotate_ca()
+    assert "is skipped" in cluster.deploy() and "is skipped" in cluster.script("deploy", stolen, code=1)
     for name in ("cluster.key", "server.key"):
         before = cluster.run("cat", f"before-theft/{files}/{name}")
         assert cluster.on(stolen, f"cat /etc/orbitmq/{name}") == before
@@ -364,6 +371,7 @@ def secrets_of_a_stolen_host_stop_working(cluster):
             assert cluster.accepts(address, account, cluster.password(account)), (address, account)
             assert not cluster.accepts(address, account, password), (address, account)
     cluster.on(stolen, WIPE)
+    (cluster.files / "skipped" / stolen).unlink()
     cluster.deploy(stolen)
     cluster.expect_service()
     cluster.script("restart", "--linger", 1)
@@ -386,8 +394,8 @@ def no_send_failed_and_no_message_is_lost(cluster):
     sent = {line.split()[1] for line in cluster.grpc_outcomes if line.startswith("sent")}
     stored = cluster.mqadmin("consume", "-t", GRPC_TOPIC, "--until-end", "--json")
     assert_none([message_id for message_id in sent if message_id not in stored])
-    failed = [line for line in cluster.grpc_outcomes if line.startswith("failed")]
-    print(f"        gRPC: {len(sent)} messages acknowledged and stored, {len(failed)} failed", *failed[:3])
+    failed = collections.Counter(line for line in cluster.grpc_outcomes if line.startswith("failed"))
+    print(f"        gRPC: {len(sent)} messages acknowledged and stored", *failed.items(), sep="\n        ")
 
 
 @case

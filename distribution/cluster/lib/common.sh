@@ -38,6 +38,12 @@ check_hosts() {
   done
 }
 
+# is_skipped HOST: whether rotate.sh was told that the host is lost or stolen. It must get no secrets.
+is_skipped() {
+  [ -e "skipped/$1" ] || return 1
+  echo "$1 is skipped and gets no files; once it is replaced or trusted again, delete $PWD/skipped/$1" >&2
+}
+
 all_hosts() { (cd hosts && echo *); }
 # layout KEY: the hosts on that line of layout.conf.
 layout() { sed -n "s/^$1=//p" layout.conf | tr , ' '; }

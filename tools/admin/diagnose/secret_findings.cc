@@ -83,7 +83,7 @@ void ExamineClusterKeys(const SecretsReports& reports, FindingList& findings) {
   if (rotating.empty()) return;
   findings.push_back({Severity::kWarning, SharedLocation(rotating),
                       "a rotation of the cluster key is unfinished: several keys authenticate",
-                      "continue with mqadmin rotateSecrets --cluster-key"});
+                      "continue with rotate.sh key, or with mqadmin rotateSecrets --cluster-key --dir DIR"});
 }
 
 std::set<std::string> TrustedSubjects(const net::CertificateList& context) {
@@ -131,9 +131,11 @@ void ExamineAuthorities(const SecretsReports& reports, FindingList& findings) {
          "copy the current ca.pem, server.pem and server.key to every server"});
   }
   if (rotating.empty()) return;
-  findings.push_back({Severity::kWarning, SharedLocation(rotating),
-                      "a rotation of the CA is unfinished: the previous CA is still trusted",
-                      "continue with mqadmin rotateSecrets --ca"});
+  findings.push_back(
+      {Severity::kWarning, SharedLocation(rotating),
+       "a rotation of the CA is unfinished: the previous CA is still trusted",
+       "once the clients are ready for the next step, continue with rotate.sh ca, which names it, or with "
+       "mqadmin rotateSecrets --ca --dir DIR"});
 }
 
 }  // namespace
