@@ -9,7 +9,7 @@ import {card, empty, errorNotice, loading, muted, warningList} from './widgets.j
 
 const PAGE_SIZE = 50;
 // A search that is left alone must not read a whole topic.
-const SCAN_MAX = 100000;
+const SCAN_MAX = 1000000;
 
 /** A column has a title and cell(row), and optionally `numeric`, `minor` and a `sort` key. */
 export const column = (title, cell, options = {}) => ({title, cell, ...options});
@@ -214,7 +214,7 @@ export function growingList(load, render, whenEmpty) {
       h('div.notices', {}, error ? errorNotice(error) : warningList(last?.warnings)),
       h('div', {}, items.length > 0 ? render(items, last) : last?.cursor === null && whenEmpty),
       last &&
-        (items.length > 0 || last.cursor !== null) &&
+        (items.length > 0 || last.cursor !== null || last.scanned > 0) &&
         h(
           'div.pager',
           {},
