@@ -118,8 +118,9 @@ class Cluster(Workstation):
         if self.grpc_sender:
             self.expect_grpc_progress()
             self.grpc_sender.kill()
+        # In /etc/hosts, gRPC's own resolver finds only one address of a name whose hosts have other names.
         self.grpc_sender = self.sandbox.start(
-            "env", "-i", f"HOME={self.home}", f"PYTHONPATH={WORK}/grpc-python",
+            "env", "-i", f"HOME={self.home}", f"PYTHONPATH={WORK}/grpc-python", "GRPC_DNS_RESOLVER=native",
             f"GRPC_DEFAULT_SSL_ROOTS_FILE_PATH={self.files}/ca.pem", sys.executable,
             PROJECT / "test/e2e/grpc_sender.py", f"{SHARED_NAME}:8081", "web", "web-password", GRPC_TOPIC)
         self.expect_grpc_progress()
@@ -292,6 +293,7 @@ def disk_of_a_master_and_a_controller_is_replaced(cluster):
     cluster.on(host, "systemctl stop 'orbitmq-*' && rm -r /var/lib/orbitmq/*")
     assert "is not running" in cluster.deploy(host)
     cluster.expect_progress()
+    cluster.expect_grpc_progress()
     assert "is stopped" in cluster.script("restart", code=1)
     cluster.on(host, "cd /etc/systemd/system/multi-user.target.wants && systemctl start orbitmq-*")
     cluster.expect_service()
@@ -299,7 +301,7 @@ def disk_of_a_master_and_a_controller_is_replaced(cluster):
 
 @case
 def every_server_restarts_and_keeps_its_run_time_changes(cluster):
-    cluster.mqadmin("drainBroker", "-b", "broker-b")
+    cluster.mqadmin("drainBroker", "-b", "broker-b", code=5)  # No group reads the gRPC client's topic.
     cluster.mqadmin("updateNamesrvConfig", "-k", "waitSecondsForService", "-v", 7)
     controllers = ("-a", ";".join(f"{host}:9878" for host in cluster.hosts[:3]))
     cluster.mqadmin("updateControllerConfig", *controllers, "-k", "enableElectUncleanMaster", "-v", "true")
@@ -340,6 +342,7 @@ def upgrade_stops_at_a_broken_release_and_completes_with_a_good_one(cluster):
     assert "broker-a on mq1 did not start" in output, output
     assert len(before - cluster.process_ids()) == 2, "only the NameServer and one broker were stopped"
     cluster.expect_progress()
+    cluster.expect_grpc_progress()
     good = cluster.build_release(3)
     output = cluster.script("restart", "--linger", 1, "--install", *good)
     # systemd may already have restarted the failing broker with the good program.
@@ -361,7 +364,8 @@ def secrets_of_a_stolen_host_stop_working(cluster):
     # The scripts remember the host, although it still accepts ssh.
     cluster.script("rotate", "admin")
     cluster.rotate_ca()
-    assert "is skipped" in cluster.deploy() and "is skipped" in cluster.script("deploy", stolen, code=1)
+    assert f"== {stolen}" not in cluster.deploy()
+    assert "is skipped" in cluster.script("deploy", stolen, code=1)
     for name in ("cluster.key", "server.key"):
         before = cluster.run("cat", f"before-theft/{files}/{name}")
         assert cluster.on(stolen, f"cat /etc/orbitmq/{name}") == before
