@@ -116,7 +116,7 @@ case $secret in key | admin | ca | 'ca switch' | 'ca retire') ;; *) usage 2 ;; e
 lock_directory
 # A rotation can take days, and one forgotten --skip would hand a stolen host the new secrets.
 for host in $(all_hosts); do
-  case "$skipped," in *",$host,"*) mkdir -p skipped && : >"skipped/$host" ;; esac
+  case "$skipped," in *",$host,"*) install -D -m 600 /dev/null "skipped/$host" ;; esac
   if is_skipped "$host"; then skipped="$skipped,$host"; fi
 done
 trap 'fail "interrupted; run the same command again"' HUP INT TERM
