@@ -15,6 +15,10 @@ constexpr Duration kLeaseProbeDelayMin = std::chrono::seconds(30);
 
 void LeaseWindow::AddHeld(MonoTime popped_at, int64_t change) {
   if (popped_at < counted_from_) return;
+  // The next jobs of a consumer that has been idle may be slow. If they are fast again, so is the regrowth.
+  if (change > 0 && has_grown() && job_time_ < kPrefetchTime &&
+      popped_at - last_completed_ > 2 * TargetTime())
+    Restart(popped_at);
   if (round_start_ == kNever && change > 0) round_start_ = popped_at;
   counted_total_ += change;
   if ((counted_[popped_at] += change) == 0) counted_.erase(popped_at);
@@ -45,10 +49,15 @@ void LeaseWindow::EndRound(MonoTime now) {
   // A low pace without waiting messages only shows that there was little to do.
   size_ = std::max(paced, round_mean_ > target ? kSizeMin : size_);
   round_start_ = now;
-  if (had_grown && !has_grown()) {
-    sampled_from_ = now;
-    round_start_ = kNever;
-  }
+  round_count_ = 0;
+  round_mean_ = {};
+  if (had_grown && !has_grown()) Restart(now);
+}
+
+void LeaseWindow::Restart(MonoTime now) {
+  size_ = kSizeMin;
+  sampled_from_ = now;
+  round_start_ = kNever;
   round_count_ = 0;
   round_mean_ = {};
 }

@@ -31,6 +31,7 @@ class LeaseWindow final {
  private:
   Duration TargetTime() const;
   void EndRound(MonoTime now);
+  void Restart(MonoTime now);
 
   int64_t size_ = kSizeMin;
   std::map<MonoTime, int64_t> counted_;  // The messages that may be waiting, by the time of their pop.

@@ -94,10 +94,22 @@ TEST(LeaseWindowTest, FastConsumerStopsCompleting_GetsNoMoreThanTheMinimum) {
   window.AddHeld(now, 32);
   window.RecordCompleted(now, 32, now + Millis(2));
   window.AddHeld(now, -32);
-  now += seconds(1);
+  now += Millis(100);
   window.AddHeld(now, 32);
   EXPECT_GT(window.Available(now), 1000u);
   EXPECT_EQ(window.Available(now + seconds(1)), 0u);
+}
+
+TEST(LeaseWindowTest, FastConsumerHasBeenIdle_MustShowItsPaceAgain) {
+  LeaseWindow window;
+  MonoTime now = MonoTime{} + minutes(60);
+  for (int burst = 0; burst < 2; ++burst, now += seconds(3)) {
+    window.AddHeld(now, 32);
+    EXPECT_EQ(window.Available(now), 0u);
+    window.RecordCompleted(now, 32, now + Millis(2));
+    window.AddHeld(now, -32);
+    EXPECT_GT(window.Available(now + Millis(2)), 1000u);
+  }
 }
 
 TEST(LeaseWindowTest, JobsOfDifferentLengths_LeaveNoThreadIdle) {
