@@ -118,6 +118,7 @@ VIOLATIONS = {
         'StrCat("see mqadmin why ", group);', 'StrCat("run mqadmin lag -g ", ShellWord(g), " -t ", topic);',
         'StrCat("run mqadmin lag -t \'", topic, "\'");', 'StrCat("run chmod o-rwx ", path);')],
     "no-dangling-ranges": [_source("for (const auto& segment : *store.log().segments()) {}")],
+    "no-subranges": [_source("std::ranges::stable_partition(rows, IsInternal);")],
     "type-suffixes": [_source(line) for line in (
         "class TopicManager {};", "struct RouteInfo;", "class StringUtil {};",
         "class ORBITMQ_EXPORT FooImpl {};",

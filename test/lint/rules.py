@@ -472,6 +472,14 @@ def no_dangling_ranges(tree):
 
 
 @rule
+def no_subranges(tree):
+    """Nothing instantiates a subrange, because Clang 14 cannot compile the one in libstdc++ 12."""
+    names = "subrange|(?:stable_)?partition|remove(?:_if)?|unique|rotate|equal_range|search(?:_n)?|find_end"
+    for path, number, match in grep(tree, tree.cxx(), rf"\branges::({names})\b"):
+        yield path, number, f"Clang 14 cannot compile ranges::{match.group(1)}; use iterators"
+
+
+@rule
 def type_suffixes(tree):
     """A type is named with a domain noun, not a generic suffix such as Manager or Helper."""
     pattern = (r"\b(?:class|struct|union|enum(?:\s+class)?|using|concept)\s+"

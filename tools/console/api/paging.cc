@@ -64,7 +64,7 @@ Json::Members PageOf(const Parameters& parameters, const std::vector<Row>& rows)
   }
   if (parameters.Has("sort")) SortRows(parameters, selected);
   // What belongs to the user's applications comes first, in any order.
-  std::ranges::stable_partition(selected, [](const Row* row) {
+  std::stable_partition(selected.begin(), selected.end(), [](const Row* row) {
     const auto internal = std::ranges::find(*row, "internal", &Row::value_type::first);
     return internal == row->end() || internal->second.text() != "true";
   });
