@@ -11,9 +11,9 @@ namespace {
 
 TEST(JudgeSegmentTest, EachKindOfSegment_OnEachKindOfDisk) {
   using enum DeletionVerdict;
-  constexpr DiskFacts kDisks[] = {{.may_force = true},
-                                  {.nearly_full = true},
-                                  {.nearly_full = true, .may_force = true, .must_force = true}};
+  static constexpr DiskFacts kDisks[] = {{.may_force = true},
+                                         {.nearly_full = true},
+                                         {.nearly_full = true, .may_force = true, .must_force = true}};
   const struct {
     SegmentFacts segment;
     DeletionVerdict verdicts[std::size(kDisks)];
