@@ -10,6 +10,7 @@ import argparse
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -31,31 +32,52 @@ def keep_new_inputs(program, found, seeds, corpus):
         shutil.copy(path, corpus)
 
 
+def cpu_seconds(pid):
+    """Returns the user and system time of a process that has not been reaped."""
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def run(command, seeds, seconds):
+    """Runs the fuzzer until it exits or has used `seconds` of CPU time; returns its status and output.
+
+    libFuzzer's own limit is in wall-clock time, so a busy machine would silently shorten the campaign.
+    """
+    with subprocess.Popen(command, text=True, errors="replace", stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, env=dict(os.environ, ORBITMQ_FUZZ_SEEDS=seeds)) as fuzzer:
+        while True:
+            try:
+                output, _ = fuzzer.communicate(timeout=1)
+                return fuzzer.returncode, output
+            except subprocess.TimeoutExpired:
+                if seconds is not None and cpu_seconds(fuzzer.pid) >= seconds:
+                    fuzzer.send_signal(signal.SIGUSR1)  # libFuzzer finishes the input and exits with 0.
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=pathlib.Path)
     length = parser.add_mutually_exclusive_group(required=True)
     length.add_argument("--runs", type=int, help="number of inputs to run, including the corpus")
-    length.add_argument("--seconds", type=int, help="duration of the run")
+    length.add_argument("--seconds", type=int, help="CPU time of the run")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--update-corpus", action="store_true", help="add some new inputs to the corpus")
     arguments = parser.parse_args()
     program = arguments.program.resolve()
     corpus = CORPUS / program.name
-    limit = f"-runs={arguments.runs}" if arguments.seconds is None else f"-max_total_time={arguments.seconds}"
+    runs = -1 if arguments.runs is None else arguments.runs
     with tempfile.TemporaryDirectory() as found, tempfile.TemporaryDirectory() as seeds:
-        done = subprocess.run([program, limit, f"-seed={arguments.seed}", "-timeout=60", "-max_len=65536",
-                               f"-artifact_prefix={program}-", found, seeds, corpus], check=False, text=True,
-                              errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              env=dict(os.environ, ORBITMQ_FUZZ_SEEDS=seeds))
-        if done.returncode == 0 and arguments.update_corpus:
+        status, output = run([program, f"-runs={runs}", f"-seed={arguments.seed}", "-timeout=60",
+                              "-max_len=65536", "-print_final_stats=1", f"-artifact_prefix={program}-",
+                              found, seeds, corpus], seeds, arguments.seconds)
+        if status == 0 and arguments.update_corpus:
             keep_new_inputs(program, found, pathlib.Path(seeds), corpus)
     progress = ("NEW ", "REDUCE ", "pulse ", "NEW_FUNC")
-    for line in done.stdout.splitlines():
+    for line in output.splitlines():
         if not any(word in line for word in progress) and not line.startswith('"'):
             print(line)
-    print("0 passed, 1 failed" if done.returncode else "1 passed, 0 failed")
-    return 1 if done.returncode else 0
+    print("0 passed, 1 failed" if status else "1 passed, 0 failed")
+    return 1 if status else 0
 
 
 if __name__ == "__main__":
