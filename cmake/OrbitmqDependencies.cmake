@@ -13,6 +13,8 @@ macro(orbitmq_require found what debian_package)
   endif()
 endmacro()
 
+# Before glibc 2.34, libevent adds -pthread to its users. The precompiled headers then need that flag too.
+set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
 find_package(PkgConfig)
 orbitmq_require(PKG_CONFIG_FOUND "pkg-config, without which most libraries below cannot be found" pkg-config)
