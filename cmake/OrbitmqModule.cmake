@@ -60,9 +60,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # Unity builds exhaust GCC's inlining budget, after which even a string move is a function call. Raising
     # it adds 30% to the compile time and saves 5% CPU, so only package builds do it.
     target_compile_options(orbitmq_flags INTERFACE --param=inline-unit-growth=120)
-    # With that much inlining GCC 12 reports impossible paths when a std::string or std::optional is moved.
+    # With that much inlining GCC 12 reports impossible paths when a std::string or std::optional is moved,
+    # and when a buffer of fmt grows.
     target_compile_options(orbitmq_flags INTERFACE
-      -Wno-array-bounds -Wno-stringop-overread -Wno-maybe-uninitialized)
+      -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-maybe-uninitialized)
   endif()
   if(ORBITMQ_SANITIZE)
     # The GCC manual notes that sanitizer instrumentation makes this warning unreliable.
