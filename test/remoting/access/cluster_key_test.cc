@@ -126,5 +126,14 @@ TEST(ConfiguredAccountTest, DerivedPassword_FollowsARotation) {
   EXPECT_EQ(user_with({"new", {}, {"old"}}).previous_password, "");
 }
 
+// Generated clusters keep such values in their configuration and credentials files, so they cannot change.
+TEST(ConfiguredAccountTest, ValuesOfAnEarlierRelease_StayValid) {
+  const ClusterKey key("key");
+  constexpr char kEncrypted[] =
+      R"({"username":"admin","encryptedPassword":"50C0F2391135014A2CD2FA704CFDBA0A42C915F18935"})";
+  EXPECT_EQ(ConfiguredAccount::Parse(kInitialUserOption, kEncrypted).value().Reveal(key).value(), "s3cret");
+  EXPECT_EQ(RecoveryUserOf({"recovery", ""}, key).password, "8b4bf006cd3002097a4a87fff663b909");
+}
+
 }  // namespace
 }  // namespace orbitmq::net
