@@ -181,8 +181,10 @@ class FeatureTrial:
         group.await_healthy(epoch_min)
         if kind == "move-master":  # Only a master has clients, which must find it at its new address.
             load.await_clients()
-            eventually(lambda: elect(self.mqadmin, victim, group.controllers))
-            group.await_healthy(group.epoch + 1)
+            # The controllers may have elected it already, if its log begins before that of its successor.
+            if group.master is not victim:
+                eventually(lambda: elect(self.mqadmin, victim, group.controllers))
+                group.await_healthy(group.epoch + 1)
         gaps = load.end_period(began)
         producer, consumer = (max(clients, key=gaps.get) for clients in (PRODUCERS, CONSUMERS))
         summary = (f"longest gaps {gaps[producer]:.1f} s ({producer}) and "
