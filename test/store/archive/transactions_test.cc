@@ -2,6 +2,7 @@
 // Open transactions in a segment that has been archived.
 #include <string>
 
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "store/log/segment_file.h"
 #include "test/broker/transaction/transactions_fixture.h"

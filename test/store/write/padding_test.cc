@@ -2,6 +2,7 @@
 // Whatever producers send, only real records state their own log offset.
 #include "common/base/bytes.h"
 #include "store/log/padding.h"
+#include "store/log/segment_file.h"
 #include "test/store/store_fixture.h"
 
 namespace orbitmq::store {
