@@ -52,5 +52,6 @@ file(WRITE "${list}" "${names}\n")
 run("${OBJCOPY}" --localize-hidden --wildcard "--keep-global-symbols=${list}" "${object}")
 
 file(REMOVE "${OUTPUT}")
-run("${AR}" rcs "${OUTPUT}" "${object}")
+# Debian's ar omits timestamps by default, but that of the tarball's toolchain needs D.
+run("${AR}" rcsD "${OUTPUT}" "${object}")
 file(REMOVE "${object}" "${list}" ${copies})
