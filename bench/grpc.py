@@ -26,7 +26,7 @@ import time
 sys.path.insert(1, f"{sys.path[0]}/../test")
 
 import measure
-from harness import free_ports, servers
+from harness import cpu_seconds, free_ports, servers
 from interop import peers
 from interop.pop_fixture import Fixture
 
@@ -80,9 +80,9 @@ class Server:
         """Sends and receives, and returns the number of messages."""
 
         def phase(name, **arguments):
-            before = self.total(measure.cpu_seconds)
+            before = self.total(cpu_seconds)
             done = client.run("grpc-load", **self.load, **arguments, seconds=PHASE_LIMIT_S)[-1]
-            cpu_us = (self.total(measure.cpu_seconds) - before) * 1e6 / done["count"]
+            cpu_us = (self.total(cpu_seconds) - before) * 1e6 / done["count"]
             metrics.add(f"{self.title}: CPU per message {name}", "us", cpu_us)
             metrics.add(f"{self.title}: messages {name}", "msgs/s", done["count"] / done["seconds"])
             return done["count"], cpu_us

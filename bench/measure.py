@@ -13,7 +13,6 @@ import argparse
 import collections
 import contextlib
 import json
-import os
 import pathlib
 import re
 import statistics
@@ -24,7 +23,7 @@ import time
 
 sys.path.insert(1, f"{sys.path[0]}/../test")
 
-from harness import Process
+from harness import Process, cpu_seconds
 
 START_LIMIT_S = 30
 STOP_LIMIT_S = 15
@@ -59,11 +58,6 @@ def memory_mib(pid):
     status = pathlib.Path(f"/proc/{pid}/status").read_text()
     kib = {name: int(value) for name, value in re.findall(r"^(VmRSS|RssAnon):\s+(\d+) kB", status, re.M)}
     return kib["VmRSS"] / 1024, kib["RssAnon"] / 1024
-
-
-def cpu_seconds(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def cpu_seconds_by_thread(pid):

@@ -15,6 +15,10 @@ import sys
 import threading
 import time
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import cpu_seconds
+
 MIB = 1 << 20
 SAMPLE_COUNT = 1000  # Per process and run.
 SAMPLES_PER_THIRD_MIN = 10
@@ -39,8 +43,7 @@ def measure_process(pid):
     status = dict(re.findall(r"(\w+):\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text()))
     if "RssAnon" not in status:
         raise ProcessLookupError(pid)
-    ticks = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
-    return {"pid": pid, "cpu_seconds": sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"),
+    return {"pid": pid, "cpu_seconds": cpu_seconds(pid),
             "memory_mib": round((int(status["RssAnon"]) + int(status["VmSwap"])) / 1024, 2),
             "descriptors": len(os.listdir(f"/proc/{pid}/fd")), "threads": status["Threads"]}
 

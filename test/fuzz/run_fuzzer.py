@@ -15,6 +15,10 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.insert(1, f"{sys.path[0]}/..")
+
+from harness import cpu_seconds
+
 CORPUS = pathlib.Path(__file__).resolve().parent / "corpus"
 # Limits for --update-corpus, which keep the repository small.
 KEPT_FILES_MAX = 24
@@ -30,12 +34,6 @@ def keep_new_inputs(program, found, seeds, corpus):
                    key=lambda path: path.name)
     for path in short[:KEPT_FILES_MAX]:
         shutil.copy(path, corpus)
-
-
-def cpu_seconds(pid):
-    """Returns the user and system time of a process that has not been reaped."""
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def run(command, seeds, seconds):

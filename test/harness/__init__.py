@@ -6,10 +6,10 @@ See "Python tests" in docs/internals/testing/README.md.
 
 from .network import isolate
 from .ports import free_ports
-from .process import Process
+from .process import Process, cpu_seconds
 from .runner import CASES, Report, case, run_cases, run_in_order
 from .sandbox import Sandbox, acked
 from .waiting import TIMEOUT, attempts, check, eventually, until
 
 __all__ = ["CASES", "TIMEOUT", "Process", "Report", "Sandbox", "acked", "attempts", "case", "check",
-           "eventually", "free_ports", "isolate", "run_cases", "run_in_order", "until"]
+           "cpu_seconds", "eventually", "free_ports", "isolate", "run_cases", "run_in_order", "until"]

@@ -3,6 +3,8 @@
 
 import collections
 import contextlib
+import os
+import pathlib
 import queue
 import re
 import signal
@@ -13,6 +15,12 @@ import time
 from .waiting import TIMEOUT
 
 TAIL_LINES_MAX = 40
+
+
+def cpu_seconds(pid):
+    """Returns the user and system time of a process that has not been reaped."""
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 class Process:
