@@ -227,7 +227,10 @@ class TieredTrial(FeatureTrial):
         self.bulk.masters[NAME] = master
         self.bulk.finish()
         self.load.finish_stopped()
-        execute(self.mqadmin, "archive", "-b", master, "--verify", "--content")
+        # This downloads one object at a time, and a full campaign has about a thousand segments.
+        timeout = TIMEOUT + log_end(master) // tiering.SEGMENT_BYTES
+        summary = execute(self.mqadmin, "archive", "-b", master, "--verify", "--content", timeout=timeout)
+        print(f"        {summary.strip()}")
         deleted = min(log_begin(machine.broker_store) for machine in group.machines)
         print(f"        the first {deleted} of {log_end(master)} log bytes were only in the bucket; each "
               f"disk has {SMALL_DISK_BYTES} bytes")

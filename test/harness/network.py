@@ -31,9 +31,9 @@ def isolate(*flags, scratch=False):
         sys.exit(subprocess.call(command, env={**environment, "TMPDIR": directory}))
 
 
-def execute(*args, feed=None):
-    """Runs a command that must succeed; returns its output."""
-    return subprocess.run([*map(str, args)], input=feed, check=True, timeout=60, capture_output=True,
+def execute(*args, feed=None, timeout=60):
+    """Runs a command that must succeed within `timeout` seconds; returns its output."""
+    return subprocess.run([*map(str, args)], input=feed, check=True, timeout=timeout, capture_output=True,
                           text=True).stdout
 
 
