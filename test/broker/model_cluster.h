@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <string>
 #include <string_view>
@@ -141,14 +142,17 @@ class ModelCluster : public Fixture {
 template <class Scenario>
 void RunSeeds(int64_t operations_per_seed, int64_t num_seeds) {
   const char* requested = std::getenv("ORBITMQ_OPERATIONS");
-  int64_t remaining =
+  const int64_t total =
       requested == nullptr ? num_seeds * operations_per_seed : ParseInt<int64_t>(requested).value_or(0);
-  ASSERT_GT(remaining, 0) << "ORBITMQ_OPERATIONS must be a positive number";
+  ASSERT_GT(total, 0) << "ORBITMQ_OPERATIONS must be a positive number";
   const char* first = std::getenv("ORBITMQ_SEED");
-  for (uint64_t seed = first == nullptr ? 1 : ParseInt<uint64_t>(first).value_or(1); remaining > 0; ++seed) {
+  uint64_t seed = first == nullptr ? 1 : ParseInt<uint64_t>(first).value_or(1);
+  for (int64_t done = 0; done < total; done += operations_per_seed, ++seed) {
+    constexpr int64_t kSeedsPerReport = 50;
+    if (done > 0 && done % (kSeedsPerReport * operations_per_seed) == 0)
+      std::fputs(StrCat("[", done, "/", total, "] operations\n").c_str(), stderr);
     ASSERT_EQ(Scenario(seed).RunScenario(), "")
         << "reproduce with ORBITMQ_SEED=" << seed << " ORBITMQ_OPERATIONS=1";
-    remaining -= operations_per_seed;
   }
 }
 
