@@ -46,10 +46,15 @@ def run(command, seeds, seconds):
         while True:
             try:
                 output, _ = fuzzer.communicate(timeout=1)
-                return fuzzer.returncode, output
+                break
             except subprocess.TimeoutExpired:
                 if seconds is not None and cpu_seconds(fuzzer.pid) >= seconds:
-                    fuzzer.send_signal(signal.SIGUSR1)  # libFuzzer finishes the input and exits with 0.
+                    # libFuzzer finishes the input and exits with 0. Signal only once, because send_signal()
+                    # reaps an exited process, whose CPU time is then unreadable.
+                    fuzzer.send_signal(signal.SIGUSR1)
+                    output, _ = fuzzer.communicate()
+                    break
+    return fuzzer.returncode, output
 
 
 def main():
