@@ -59,7 +59,10 @@ orbitmq_module(NAME broker
     config/broker_options.cc
     config/broker_ports.cc
     config/level_defaults.cc
+    config/network_options.cc
+    config/replication_options.cc
     config/resolve_options.cc
+    config/retention_options.cc
     delay/delay_queues.cc
     elected_durability/ack_gate.cc
     elected_durability/durable_state.cc

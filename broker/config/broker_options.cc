@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/config/broker_options.h"
 
-#include <type_traits>
-
 #include "broker/config/ignored_keys.h"
+#include "broker/config/option_rows.h"
 #include "common/message/limits.h"
 
 namespace orbitmq::broker {
@@ -13,70 +12,8 @@ constexpr std::string_view kConsumeModes[] = {"PULL", "POP"};
 constexpr std::string_view kFlushTypes[] = {"ASYNC_FLUSH", "SYNC_FLUSH"};
 
 using B = BrokerOptions;
-using Rows = std::vector<OptionOf<B>>;
 
-void AddNetwork(Rows& rows) {
-  rows.insert(
-      rows.end(),
-      {TextOption<&B::broker_name>("brokerName", Reload::kNo,
-                                   "Name of this broker's replica group. If empty, the host name is used."),
-       TextOption<&B::broker_cluster_name>("brokerClusterName", Reload::kNo,
-                                           "Name of the cluster that this broker belongs to."),
-       IntOption<&B::broker_id>("brokerId", {-1}, Reload::kYes,
-                                "ID of this broker within its replica group: 0 for the master, greater than "
-                                "0 for a slave. Ignored in controller mode."),
-       TextOption<&B::namesrv_addr>(
-           "namesrvAddr", Reload::kYes,
-           "NameServer addresses as host:port, separated by ';'. A host name stands "
-           "for all of its addresses. If empty, $NAMESRV_ADDR is used if it is set."),
-       TextOption<&B::broker_ip1>("brokerIP1", Reload::kNo,
-                                  "IP address or host name advertised to clients. If empty, the host's first "
-                                  "non-loopback address is used. On a broker without replicas, a run-time "
-                                  "change lasts until the next restart."),
-       TextOption<&B::broker_ip2>(
-           "brokerIP2", Reload::kNo,
-           "IP address or host name advertised to slaves for replication. If empty, brokerIP1 is used."),
-       TextOption<&B::bind_address>("bindAddress", Reload::kNo, "Local address to listen on."),
-       IntOption<&B::listen_port>(
-           "listenPort", {0, 65535}, Reload::kNo,
-           "TCP port for client connections; 0 picks any free port. The broker also "
-           "listens on listenPort-2 if that port is free. On a broker without replicas, a run-time change "
-           "alters only the advertised port, until the next restart."),
-       IntOption<&B::ha_listen_port>(
-           "haListenPort", {0, 65535}, Reload::kNo,
-           "TCP port for replication connections from slaves; 0 means listenPort+1."),
-       IntOption<&B::grpc_server_port>("grpcServerPort", {0, 65535}, Reload::kNo,
-                                       "TCP port for gRPC clients; 0 is off. The default with --standalone "
-                                       "is 8081, which is skipped with a warning if it is in use."),
-       IntOption<&B::advertised_port>("advertisedPort", {0, 65535}, Reload::kNo,
-                                      "Port advertised with brokerIP1, for a port mapping or NAT; 0 means "
-                                      "the port that the broker listens on."),
-       IntOption<&B::ha_advertised_port>("haAdvertisedPort", {0, 65535}, Reload::kNo,
-                                         "Port advertised with brokerIP2, for a port mapping or NAT; 0 means "
-                                         "the port that the broker listens on for replication."),
-       TextOption<&B::external_address>("externalAddress", Reload::kNo,
-                                        "The host:port advertised to clients that query a NameServer's "
-                                        "externalListenPort. If empty, they get the same address as others."),
-       BoolOption<&B::ha_plain_text_enable>(
-           "haPlainTextEnable", Reload::kNo,
-           "Whether to allow plain-text replication when tls.server.mode=enforcing. Required to replicate "
-           "with an Apache broker in that mode."),
-       IntOption<&B::broker_permission>(
-           "brokerPermission", {0, 7}, Reload::kYes,
-           "Permission mask applied to every topic: 2 = write, 4 = read. Clearing a bit takes effect "
-           "immediately: the broker updates the NameServers, and rejects pulls (read) or sends to ordered "
-           "topics (write)."),
-       ChoiceOption<&B::broker_role>("brokerRole", kBrokerRoleNames, Reload::kYes,
-                                     "Replication role of this broker. A SYNC_MASTER acknowledges a send "
-                                     "only once inSyncReplicas replicas have the message."),
-       TextOption<&B::region_id>("regionId", Reload::kNo,
-                                 "Region name, stored in the MSG_REGION property of every message."),
-       BoolOption<&B::trace_on>(
-           "traceOn", Reload::kYes,
-           "Value of the TRACE_ON property that the broker adds to every message and send response.")});
-}
-
-void AddConnections(Rows& rows) {
+void AddConnections(BrokerRows& rows) {
   rows.insert(
       rows.end(),
       {ClampedAsInApache(
@@ -96,138 +33,7 @@ void AddConnections(Rows& rows) {
            "Time after which an idle connection is closed, in seconds.")});
 }
 
-// Wraps an option that has a different default in controller mode: setting it also sets `IsSet`.
-template <auto Member, bool B::*IsSet>
-OptionOf<B> TrackExplicitValue(OptionOf<B> option) {
-  option.spec.set = [](void* object, OptionValue value) {
-    B& options = *static_cast<B*>(object);
-    if constexpr (std::is_same_v<decltype(Member), bool B::*>) {
-      options.*Member = std::get<bool>(value);
-    } else if constexpr (std::is_same_v<decltype(Member), int32_t B::*>) {
-      options.*Member = static_cast<int32_t>(std::get<int64_t>(value));
-    } else {
-      options.*Member = Millis(std::get<int64_t>(value));
-    }
-    options.*IsSet = true;
-  };
-  return option;
-}
-
-template <Millis B::*Member, bool B::*IsSet>
-OptionOf<B> ControllerMillisOption(std::string_view name, int64_t minimum, std::string_view doc) {
-  return TrackExplicitValue<Member, IsSet>(MillisOption<Member>(name, {minimum, 600'000}, Reload::kYes, doc));
-}
-
-OptionOf<B> AllAckOption() {
-  return TrackExplicitValue<&B::all_ack_in_sync_state_set,
-                            &B::all_ack_explicit>(BoolOption<&B::all_ack_in_sync_state_set>(
-      "allAckInSyncStateSet", Reload::kYes,
-      "Whether a SYNC_MASTER waits for every slave that has caught up, in addition to meeting "
-      "inSyncReplicas. Defaults to true in controller mode, where false can lose acknowledged messages."));
-}
-
-OptionOf<B> MinInSyncOption() {
-  return TrackExplicitValue<&B::min_in_sync_replicas,
-                            &B::min_in_sync_explicit>(IntOption<&B::min_in_sync_replicas>(
-      "minInSyncReplicas", {1, 64}, Reload::kYes,
-      "Minimum number of in-sync replicas. With fewer, a SYNC_MASTER rejects sends without storing them; 1 "
-      "disables the check. If unset in controller mode, it becomes 2 once three replicas have been in sync "
-      "at the same time."));
-}
-
-void AddController(Rows& rows) {
-  rows.insert(
-      rows.end(),
-      {BoolOption<&B::enable_controller_mode>("enableControllerMode", Reload::kNo,
-                                              "Whether controllers elect the master of this replica group. "
-                                              "If true, brokerRole and brokerId are ignored."),
-       TextOption<&B::controller_addr>("controllerAddr", Reload::kNo,
-                                       "Addresses of all controllers as host:port, separated by ';'."),
-       ControllerMillisOption<&B::controller_heartbeat_timeout, &B::heartbeat_timeout_explicit>(
-           "controllerHeartBeatTimeoutMills", 500,
-           "Time after which an unresponsive master is replaced, in milliseconds; halved if its slaves have "
-           "also lost contact. A slave that acknowledges nothing for this long leaves the in-sync set. "
-           "Defaults to 1500 in controller mode."),
-       ControllerMillisOption<&B::sync_broker_metadata_period, &B::metadata_period_explicit>(
-           "syncBrokerMetadataPeriod", 100,
-           "Interval at which the broker polls the controller for the current master in case a notification "
-           "was lost, in milliseconds. Defaults to 1000 in controller mode."),
-       IntOption<&B::broker_election_priority>("brokerElectionPriority", {}, Reload::kYes,
-                                               "Election tie-breaker: among in-sync replicas with logs of "
-                                               "equal length, the one with the lowest value is elected."),
-       BoolOption<&B::async_learner>("asyncLearner", Reload::kNo,
-                                     "Whether this broker replicates the log without ever joining the "
-                                     "in-sync set. Controller mode only."),
-       BoolOption<&B::sync_from_last_file>(
-           "syncFromLastFile", Reload::kNo,
-           "Whether a broker with an empty log starts replicating at the master's last segment instead of "
-           "copying the entire log. Controller mode only."),
-       TextOption<&B::store_path_epoch_file>(
-           "storePathEpochFile", Reload::kNo,
-           "Path of the epoch history file. If empty, storePathRootDir/epochFileCheckpoint is used."),
-       TextOption<&B::store_path_broker_identity>(
-           "storePathBrokerIdentity", Reload::kNo,
-           "Path of the broker identity file. If empty, storePathRootDir/brokerIdentity is used.")});
-}
-
-void AddReplication(Rows& rows) {
-  rows.insert(
-      rows.end(),
-      {TextOption<&B::ha_master_address>("haMasterAddress", Reload::kNo,
-                                         "On a slave, the master's replication address as host:haListenPort. "
-                                         "If empty, the slave gets it from the NameServers."),
-       IntOption<&B::discarded_log_end>(
-           "discardedLogEnd", {0}, Reload::kYes,
-           "End offset of the log to discard when two replicas have diverged (their logs share no record). A "
-           "slave whose log ends at this offset deletes it and copies the master's. 0 discards nothing; the "
-           "broker resets the option to 0 afterwards."),
-       MillisOption<&B::ha_send_heartbeat_interval>("haSendHeartbeatInterval", {100, 600'000}, Reload::kNo,
-                                                    "Idle time after which either end of a replication "
-                                                    "connection sends a heartbeat, in milliseconds."),
-       MillisOption<&B::ha_housekeeping_interval>(
-           "haHousekeepingInterval", {200, 3'600'000}, Reload::kNo,
-           "Time without incoming data after which a replication connection is closed, in milliseconds."),
-       IntOption<&B::ha_transfer_batch_size>(
-           "haTransferBatchSize", {1024, 1 << 20}, Reload::kNo,
-           "Maximum amount of log data in one replication frame, in bytes. A larger record of up to 262144 "
-           "bytes is sent in a frame of its own."),
-       IntOption<&B::ha_max_gap_not_in_sync>("haMaxGapNotInSync", {1}, Reload::kNo,
-                                             "Maximum lag of an in-sync slave, in bytes. A SYNC_MASTER does "
-                                             "not wait for a slave that is further behind."),
-       BoolOption<&B::ha_flow_control_enable>(
-           "haFlowControlEnable", Reload::kNo,
-           "Whether to limit replication traffic to maxHaTransferByteInSecond."),
-       IntOption<&B::max_ha_transfer_byte_in_second>(
-           "maxHaTransferByteInSecond", {65'536}, Reload::kNo,
-           "Replication rate limit, in bytes per second. Applies if haFlowControlEnable is true.")});
-}
-
-void AddInSyncReplicas(Rows& rows) {
-  rows.insert(
-      rows.end(),
-      {MillisOption<&B::slave_timeout>("slaveTimeout", {1, 600'000}, Reload::kNo,
-                                       "Maximum time a send waits for replication before the broker returns "
-                                       "FLUSH_SLAVE_TIMEOUT, in milliseconds."),
-       IntOption<&B::total_replicas>(
-           "totalReplicas", {1, 64}, Reload::kYes,
-           "Number of brokers in the replica group. If greater than 1, inSyncReplicas must not exceed it."),
-       IntOption<&B::in_sync_replicas>(
-           "inSyncReplicas", {0, 64}, Reload::kYes,
-           "Number of replicas, including the master, that must have a message before a SYNC_MASTER "
-           "acknowledges it; 0 means 2. Apache's default is 1, which does not wait for any slave."),
-       MinInSyncOption(),
-       BoolOption<&B::enable_auto_in_sync_replicas>(
-           "enableAutoInSyncReplicas", Reload::kYes,
-           "Whether a SYNC_MASTER lowers inSyncReplicas to the number of replicas currently in sync, but not "
-           "below minInSyncReplicas."),
-       AllAckOption(),
-       MillisOption<&B::ha_max_time_slave_not_catchup>(
-           "haMaxTimeSlaveNotCatchup", {100, 3'600'000}, Reload::kYes,
-           "With allAckInSyncStateSet, the time after which the master stops waiting for a slave that has "
-           "not caught up, in milliseconds.")});
-}
-
-void AddAssignment(Rows& rows) {
+void AddAssignment(BrokerRows& rows) {
   rows.insert(rows.end(), {ChoiceOption<&B::default_message_request_mode>(
                                "defaultMessageRequestMode", kConsumeModes, Reload::kYes,
                                "Consume mode of push consumers that use broker-side assignment. mqadmin "
@@ -242,7 +48,7 @@ void AddAssignment(Rows& rows) {
                                "If false, every member is assigned all queues.")});
 }
 
-void AddStandby(Rows& rows) {
+void AddStandby(BrokerRows& rows) {
   rows.insert(rows.end(),
               {BoolOption<&B::slave_read_enable>(
                    "slaveReadEnable", Reload::kYes,
@@ -277,7 +83,7 @@ void AddStandby(Rows& rows) {
                    "NameServers remove this broker, in milliseconds.")});
 }
 
-void AddTopics(Rows& rows) {
+void AddTopics(BrokerRows& rows) {
   rows.insert(
       rows.end(),
       {BoolOption<&B::auto_create_topic_enable>(
@@ -329,7 +135,7 @@ void AddTopics(Rows& rows) {
            "priority.")});
 }
 
-void AddTransactions(Rows& rows) {
+void AddTransactions(BrokerRows& rows) {
   rows.insert(rows.end(),
               {BoolOption<&B::reject_transaction_message>("rejectTransactionMessage", Reload::kYes,
                                                           "Whether to reject transactional messages."),
@@ -345,7 +151,7 @@ void AddTransactions(Rows& rows) {
                    "and moves its message to TRANS_CHECK_MAX_TIME_TOPIC.")});
 }
 
-void AddClients(Rows& rows) {
+void AddClients(BrokerRows& rows) {
   rows.insert(
       rows.end(),
       {BoolOption<&B::enable_property_filter>(
@@ -398,7 +204,7 @@ void AddClients(Rows& rows) {
            "Time before which the broker rejects all sends, in milliseconds since the Unix epoch.")});
 }
 
-void AddTimers(Rows& rows) {
+void AddTimers(BrokerRows& rows) {
   rows.insert(
       rows.end(),
       {BoolOption<&B::timer_wheel_enable>(
@@ -432,7 +238,7 @@ void AddTimers(Rows& rows) {
            "broker that will read this log; OrbitMQ reads both forms.")});
 }
 
-void AddStore(Rows& rows) {
+void AddStore(BrokerRows& rows) {
   rows.insert(
       rows.end(),
       {TextOption<&B::store_path_root_dir>("storePathRootDir", Reload::kNo,
@@ -474,60 +280,7 @@ void AddStore(Rows& rows) {
            "With ASYNC_FLUSH, the interval between commit log flushes, in milliseconds.")});
 }
 
-void AddRetention(Rows& rows) {
-  rows.insert(
-      rows.end(),
-      {IntOption<&B::file_reserved_time>("fileReservedTime", {0, 1'000'000}, Reload::kYes,
-                                         "Message retention time, in hours."),
-       IntOption<&B::retention_bytes>(
-           "retentionBytes", {0}, Reload::kYes,
-           "Commit log size to retain, in bytes. Segments entirely older than this much data are deleted "
-           "regardless of fileReservedTime and deleteWhen. 0 disables the limit."),
-       TextOption<&B::tiered_store_url>("tieredStoreUrl", Reload::kNo,
-                                        "Bucket for tiered storage, as s3://BUCKET/PREFIX. All replicas of a "
-                                        "group need the same value. Empty disables tiered storage."),
-       IntOption<&B::tiered_store_file_reserved_time>(
-           "tieredStoreFileReservedTime", {0, 1'000'000}, Reload::kYes,
-           "Retention time in tiered storage for topics without reserve.time, in hours. fileReservedTime "
-           "applies if it is longer."),
-       IntOption<&B::tiered_store_delete_delay>(
-           "tieredStoreDeleteDelay", {0, 1'000'000}, Reload::kYes,
-           "Time for which objects stay in the bucket after their messages have expired or been deleted, in "
-           "hours. A backup of up to this age finds its whole archive."),
-       IntOption<&B::tiered_store_cache_bytes>(
-           "tieredStoreCacheBytes", {1 << 20, int64_t{1} << 40}, Reload::kNo,
-           "Memory for messages that were downloaded from tiered storage, in bytes."),
-       TextOption<&B::delete_when>(
-           "deleteWhen", Reload::kYes,
-           "Hours of the day during which expired segments are deleted, separated by ';'."),
-       ClampedAsInApache({10, 95}, IntOption<&B::disk_max_used_space_ratio>(
-                                       "diskMaxUsedSpaceRatio", {10, 95}, Reload::kYes,
-                                       "Disk usage, in percent, above which expired segments are "
-                                       "deleted without waiting for deleteWhen.")),
-       ClampedAsInApache({30, 85}, IntOption<&B::disk_space_clean_forcibly_ratio>(
-                                       "diskSpaceCleanForciblyRatio", {10, 100}, Reload::kNo,
-                                       "Disk usage, in percent, above which the oldest "
-                                       "segments are deleted even if they have not expired.")),
-       BoolOption<&B::clean_file_forcibly_enable>(
-           "cleanFileForciblyEnable", Reload::kYes,
-           "Whether unexpired segments may be deleted above diskSpaceCleanForciblyRatio. If false, the "
-           "broker keeps them and rejects sends when the disk fills up. With --standalone, the default is "
-           "false unless that ratio is set."),
-       ClampedAsInApache({35, 90}, IntOption<&B::disk_space_warning_level_ratio>(
-                                       "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
-                                       "Disk usage, in percent, above which the broker rejects sends.")),
-       IntOption<&B::disk_ratio_base_bytes>(
-           "diskRatioBaseBytes", {0, int64_t{1} << 50}, Reload::kNo,
-           "If not 0, the three disk ratios refer only to the last this many bytes of a larger disk, which "
-           "makes them limits on free space. With --standalone and none of the ratios set, the default is "
-           "20 GiB."),
-       IntOption<&B::initial_format_level>(
-           "initialFormatLevel", {1, 2}, Reload::kNo,
-           "Format level of a new standalone broker, or of a new cluster whose controllers have "
-           "newClusterBrokers. Use 1 if you may return to Apache's broker. It has no effect afterwards.")});
-}
-
-void AddDelivery(Rows& rows) {
+void AddDelivery(BrokerRows& rows) {
   rows.insert(
       rows.end(),
       {IntOption<&B::max_transfer_bytes_in_memory>(
@@ -558,20 +311,20 @@ void AddDelivery(Rows& rows) {
 const OptionTable<BrokerOptions>& BrokerOptionTable() {
   static const OptionTable<BrokerOptions> table(
       [] {
-        Rows rows;
-        AddNetwork(rows);
+        BrokerRows rows;
+        AddNetworkOptions(rows);
         AddConnections(rows);
-        AddReplication(rows);
-        AddInSyncReplicas(rows);
+        AddReplicationOptions(rows);
+        AddInSyncOptions(rows);
         AddStandby(rows);
-        AddController(rows);
+        AddControllerOptions(rows);
         AddAssignment(rows);
         AddTopics(rows);
         AddTransactions(rows);
         AddClients(rows);
         AddTimers(rows);
         AddStore(rows);
-        AddRetention(rows);
+        AddRetentionOptions(rows);
         AddDelivery(rows);
         return rows;
       }(),

@@ -38,6 +38,8 @@ inline constexpr int32_t kStandardGrpcPort = 8081;
 // All options of broker.conf. Defaults match Apache's unless the option table notes a difference. A value
 // type: the running broker reads snapshots, which UPDATE_BROKER_CONFIG replaces atomically.
 struct BrokerOptions {
+  WrittenKeys written;  // Only keys of BrokerOptionTable.
+
   // Identity and network. Empty names and addresses are filled in by ResolveDefaults.
   std::string broker_name;
   std::string broker_cluster_name{names::kDefaultCluster};

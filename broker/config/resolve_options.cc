@@ -176,16 +176,6 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   return {};
 }
 
-Result<store::RetentionRules> ToRetentionRules(const BrokerOptions& options) {
-  auto hours = store::ParseDeleteHours(options.delete_when);
-  if (!hours.ok()) return hours.status();
-  return store::RetentionRules{.retention = std::chrono::hours(options.file_reserved_time),
-                               .delete_hours = *std::move(hours),
-                               .disk_ratio_max = options.disk_max_used_space_ratio / 100.0,
-                               .retention_bytes = options.retention_bytes,
-                               .delete_unexpired = options.clean_file_forcibly_enable};
-}
-
 int64_t HotBytesOf(const BrokerOptions& options) {
   return options.machine_memory_bytes / 100 * options.access_message_in_memory_max_ratio;
 }

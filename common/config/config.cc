@@ -227,6 +227,7 @@ std::optional<OptionValue> ValueInApache(const OptionSpec& spec, const ConfigEnt
 struct Target {
   const OptionSpec* spec = nullptr;
   void* object = nullptr;
+  WrittenKeys* written = nullptr;
 };
 
 Result<OptionValue> ValueOfEntry(const Target& target, const ConfigEntry& entry, ApplyMode mode,
@@ -250,7 +251,7 @@ KeyIndex IndexKeys(std::span<const OptionBinding> bindings) {
     std::set<std::string_view> own;
     for (const OptionSpec& spec : binding.rows->options) {
       ORBITMQ_CHECK(own.insert(spec.name).second, "duplicate name in option table");
-      index.targets.emplace(spec.name, Target{&spec, binding.object});
+      index.targets.emplace(spec.name, Target{&spec, binding.object, binding.written});
       index.names.push_back(spec.name);
     }
     index.ignored.insert(binding.rows->ignored.begin(), binding.rows->ignored.end());
@@ -459,7 +460,10 @@ ConfigReport ApplyConfig(std::span<const OptionBinding> bindings, std::span<cons
     report.changed.clear();
     return report;
   }
-  for (auto& [spec, set] : pending) spec->set(set.target.object, std::move(set.value));
+  for (auto& [spec, set] : pending) {
+    spec->set(set.target.object, std::move(set.value));
+    if (set.target.written != nullptr) set.target.written->emplace(spec->name);
+  }
   return report;
 }
 

@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <limits>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -196,10 +198,15 @@ struct OptionRows {
   std::vector<RejectedKey> rejected;
 };
 
+// The options that were given a value, even one that equals the default. An options struct that has a member
+// `written` of this type can tell an operator's choice from an omitted key.
+using WrittenKeys = std::set<std::string, std::less<>>;
+
 // A table together with the object whose options it reads and sets.
 struct OptionBinding {
   const OptionRows* rows = nullptr;
   void* object = nullptr;
+  WrittenKeys* written = nullptr;  // May be null.
 };
 
 // Immutable after construction. Create one static instance per struct.
@@ -213,7 +220,10 @@ class OptionTable final {
     rows_.ignored.assign(ignored.begin(), ignored.end());
     rows_.rejected.assign(rejected.begin(), rejected.end());
   }
-  OptionBinding Bind(S& object) const { return {&rows_, &object}; }
+  OptionBinding Bind(S& object) const {
+    if constexpr (requires { object.written; }) return {&rows_, &object, &object.written};
+    return {&rows_, &object};
+  }
   const OptionRows& rows() const noexcept { return rows_; }
 
  private:
