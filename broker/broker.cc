@@ -424,7 +424,7 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
   if (Status s = StartAccessControl(); !s.ok()) return s;
   if (Status s = StartReplication(); !s.ok()) return s;
   const auto options = options_.Get();
-  auto tls = net::NewOutgoingTlsContext(options->tls);
+  auto tls = net::NewOutgoingTlsContext(options->tls, options->embedded_namesrv_addr);
   if (!tls.ok()) return tls.status();
   certificates_.Watch(*tls);
   replica_ = std::make_unique<ReplicaContext>(ReplicaDependencies{.env = env_,
@@ -584,6 +584,7 @@ Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
   if (!restored.ok()) return restored;
   if (Status resolved = ResolveDefaults(env.identity(), options); !resolved.ok()) return resolved;
   if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
+  if (Status s = net::CheckExposure(ExposureOf(options)); !s.ok()) return s;
   if (const auto warning = AdvertisedAddressWarning(options, env.identity())) env.log().Warn(*warning);
   auto broker = std::make_unique<BrokerProcess>(env, std::move(options), *level);
   if (Status opened = broker->Open(); !opened.ok()) return opened;

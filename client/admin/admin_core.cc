@@ -20,10 +20,10 @@ Result<std::shared_ptr<AdminCore>> AdminCore::Start(std::shared_ptr<ClientRuntim
     settings.namesrv_addr = variable;
   if (Status valid = settings.Prepare(); !valid.ok()) return valid;
 
-  net::RpcClientOptions rpc_options = settings.RpcOptions();
+  auto core = std::make_shared<AdminCore>(std::move(runtime), std::move(options), settings.namesrvs);
+  net::RpcClientOptions rpc_options = settings.RpcOptions(core->log_);
   // The application decides when to retry, so a call must not fail because an earlier connect did.
   rpc_options.backoff_min = rpc_options.backoff_max = Millis(1);
-  auto core = std::make_shared<AdminCore>(std::move(runtime), std::move(options), settings.namesrvs);
   const Status watched =
       core->runtime_->WatchCertificates(settings.tls, std::shared_ptr<Logger>(core, &core->log_));
   if (!watched.ok()) return watched;

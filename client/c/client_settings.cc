@@ -15,6 +15,7 @@
 #include "common/base/strings.h"
 #include "common/config/config.h"
 #include "common/env/posix_file_system.h"
+#include "remoting/rpc/server_options.h"
 
 namespace orbitmq::client::c {
 namespace {
@@ -39,7 +40,8 @@ void ApplyAddresses(std::string_view addresses, ClientOptions& out) {
 
 Status ApplyTlsFile(const std::string& chosen_path, ClientTlsOptions& out) {
   out.enabled = true;
-  out.verify_peer = false;  // The default of Apache's clients.
+  net::TlsServerSettings written;
+  out.verify_peer = net::VerifiesServers(written);
   const std::string path = chosen_path.empty() ? "/etc/rocketmq/tls.properties" : chosen_path;
   const auto text = ReadWholeFile(*NewPosixFileSystem(), path, kTlsFileBytesMax);
   if (chosen_path.empty() && text.status().code() == StatusCode::kNotFound) return {};
@@ -60,12 +62,16 @@ Status ApplyTlsFile(const std::string& chosen_path, ClientTlsOptions& out) {
     if (entry.key == "tls.client.keyPath") out.private_key_path = entry.value;
     if (entry.key == "tls.client.keyPassword") out.private_key_password = entry.value;
     if (entry.key == "tls.client.trustCertPath") out.trusted_ca_path = entry.value;
+    if (entry.key == "tls.server.mode" && EqualsIgnoreCase(entry.value, "enforcing"))
+      written.mode = net::TlsMode::kEnforcing;
     if (entry.key != "tls.client.authServer") continue;
     const auto verify = ParseBool(entry.value);
     if (!verify)
       return {StatusCode::kInvalidArgument, StrCat(entry.origin, ": ", entry.key, " must be true or false")};
-    out.verify_peer = *verify;
+    written.client_verify = *verify;
   }
+  written.client_trusted_ca_path = out.trusted_ca_path;
+  out.verify_peer = net::VerifiesServers(written);
   return {};
 }
 
@@ -164,6 +170,8 @@ Result<ClientOptions> ClientSettings::Resolve() const {
   // processes.
   out.unit_name = instance_name;
   out.credentials = credentials;
+  // Programs written for Apache's library have no way to allow this, so they only get the warning.
+  out.allow_plaintext_credentials = true;
   out.trace.enabled = trace;
   out.memory_bytes_max = memory_bytes_max;
   if (tls) {

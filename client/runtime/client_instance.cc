@@ -67,7 +67,7 @@ Status ClientInstance::Open() {
 }
 
 void ClientInstance::Start() {
-  net::RpcClientOptions rpc_options = settings_.RpcOptions();
+  net::RpcClientOptions rpc_options = settings_.RpcOptions(log_);
   rpc_options.backoff_max = kReconnectBackoffMax;
   rpc_ = net::RpcClient::New(env(), std::move(rpc_options), loop());
   net::RouteResolver::Dependencies resolver{env(), loop(), *rpc_, settings_.namesrvs};

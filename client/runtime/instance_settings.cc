@@ -57,10 +57,17 @@ bool IsConsumerRequest(int32_t code) {
 
 }  // namespace
 
-net::RpcClientOptions InstanceSettings::RpcOptions() const {
+net::RpcClientOptions InstanceSettings::RpcOptions(Logger& log) const {
   return {.tls = tls,
           .sign = options.sign_route_queries ? sign : net::ExceptPublicQueries(sign),
           .allow_plaintext_credentials = options.allow_plaintext_credentials,
+          .plaintext_remedy = " (enable tls, or set allow_plaintext_credentials on a network that you trust)",
+          .on_plaintext_credentials =
+              [&log](const Endpoint& to) {
+                log.Warn(
+                    "sending credentials without TLS, so anyone who sees a request can use them; enable TLS",
+                    {{"server", to.ToString()}});
+              },
           .timeout_excludes_transfers = &IsConsumerRequest};
 }
 

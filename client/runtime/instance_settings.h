@@ -21,7 +21,8 @@ struct InstanceSettings {
   net::RequestSigner sign;
 
   Status Prepare();
-  net::RpcClientOptions RpcOptions() const;
+  // `log` must outlive the RPC client.
+  net::RpcClientOptions RpcOptions(Logger& log) const;
   // Clients with the same id must agree on certain options. Returns the name of the first such option that
   // differs from `first`, or an empty string.
   std::string FirstDifferingOption(const InstanceSettings& first) const;

@@ -178,10 +178,12 @@ void ClientLink::BackOff(const Status& why) {
                       : Status(StatusCode::kUnavailable, why.text()).WithReason(why.reason());
 }
 
+bool ClientLink::IsExposed() const {
+  return core_.options.tls == nullptr && !IsWithinHost(connection_->local(), connection_->remote());
+}
+
 bool ClientLink::MayCarryCredentials() const {
-  const RpcClientOptions& options = core_.options;
-  return options.allow_plaintext_credentials || options.tls != nullptr ||
-         IsWithinHost(connection_->local(), connection_->remote());
+  return core_.options.allow_plaintext_credentials || !IsExposed();
 }
 
 void ClientLink::WriteQueued() {
@@ -192,7 +194,8 @@ void ClientLink::WriteQueued() {
     ClientCall& call = *found->second;
     if (call.is_signed && !MayCarryCredentials()) {
       const std::string why = StrCat("credentials are not sent to ", to_.ToString(),
-                                     " without TLS, because anyone who sees the request could use them");
+                                     " without TLS, because anyone who sees the request could use them",
+                                     core_.options.plaintext_remedy);
       FailLater(TakeCall(call.opaque),
                 Status(StatusCode::kFailedPrecondition, why).WithReason(Reason::kPlaintextCredentials));
       continue;
@@ -200,6 +203,10 @@ void ClientLink::WriteQueued() {
     if (peer_ == Peer::kApache4 && !call.oneway && IsUnknownToApache4(call.code)) {
       RejectLater(TakeCall(call.opaque));
       continue;
+    }
+    if (call.is_signed && core_.options.on_plaintext_credentials && !exposed_credentials_ && IsExposed()) {
+      exposed_credentials_ = true;
+      core_.options.on_plaintext_credentials(to_);
     }
     call.written = true;
     call.stream_begin = written_bytes_;

@@ -123,6 +123,8 @@ class ClientLink final : public ConnectionEvents {
   void OnConnected(Result<std::unique_ptr<Connection>> result);
   void BackOff(const Status& why);
   void WriteQueued();
+  // Whether others on the network can read this connection.
+  bool IsExposed() const;
   bool MayCarryCredentials() const;
   void Write(BytesChain frame);
   // The stream position up to which bytes have left this process.
@@ -175,7 +177,8 @@ class ClientLink final : public ConnectionEvents {
   Duration transfer_time_{0};
   std::optional<MonoTime> partial_input_at_;  // When the last input arrived, if it ended within a frame.
   MonoTime connected_at_;
-  bool received_frame_ = false;  // The peer sent a frame on this connection.
+  bool received_frame_ = false;       // The peer sent a frame on this connection.
+  bool exposed_credentials_ = false;  // See RpcClientOptions::on_plaintext_credentials.
   bool active_ = true;
   int idle_ticks_ = 0;
   Duration backoff_{0};

@@ -41,6 +41,10 @@ struct RpcClientOptions {
   // If false, a signed request to another machine needs `tls`. Otherwise it fails with kFailedPrecondition
   // and Reason::kPlaintextCredentials before it is sent.
   bool allow_plaintext_credentials = true;
+  // Appended to that error.
+  std::string plaintext_remedy = {};
+  // If true instead, this runs on the loop before the first such request to each endpoint. May be null.
+  std::function<void(const Endpoint& to)> on_plaintext_credentials = {};
   // Selects, by request code, the calls whose timeout does not run while their connection is receiving a
   // frame, for up to 90 seconds. On a slow link, a response can be late because of its own size or of the
   // responses ahead of it. May be null.

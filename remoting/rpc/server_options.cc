@@ -1,12 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/rpc/server_options.h"
 
+#include <utility>
+
 #include "common/base/strings.h"
 
 namespace orbitmq::net {
 namespace {
 
 constexpr std::string_view kModes[] = {"disabled", "permissive", "enforcing"};
+
+// It reports the value in effect, so that printed options are as safe as the file that omits the key.
+OptionOf<TlsServerSettings> AuthServerOption() {
+  OptionSpec spec;
+  spec.name = "tls.client.authServer";
+  spec.type = OptionType::kBool;
+  spec.doc =
+      "Verify the server's certificate chain and host name on outgoing TLS connections. If omitted, true "
+      "with tls.client.trustCertPath or tls.server.mode=enforcing.";
+  spec.get = [](const void* object) -> OptionValue {
+    return VerifiesServers(*static_cast<const TlsServerSettings*>(object));
+  };
+  spec.set = [](void* object, OptionValue value) {
+    static_cast<TlsServerSettings*>(object)->client_verify = std::get<bool>(value);
+  };
+  return {spec};
+}
 
 }  // namespace
 
@@ -52,9 +71,7 @@ const OptionTable<TlsServerSettings>& TlsServerOptionTable() {
               "tls.enable", Reload::kNo,
               "Use TLS for outgoing connections, such as a broker's connections to "
               "NameServers and other brokers. Implied by tls.server.mode=enforcing."),
-          BoolOption<&S::client_verify>(
-              "tls.client.authServer", Reload::kNo,
-              "Verify the server's certificate chain and host name on outgoing connections."),
+          AuthServerOption(),
           TextOption<&S::client_trusted_ca_path>(
               "tls.client.trustCertPath", Reload::kNo,
               "PEM file with the certificate authorities trusted on outgoing "
@@ -101,7 +118,8 @@ Result<std::shared_ptr<TlsContext>> NewServerTlsContext(const TlsServerSettings&
   return context;
 }
 
-Result<std::shared_ptr<TlsContext>> NewOutgoingTlsContext(const TlsServerSettings& settings) {
+Result<std::shared_ptr<TlsContext>> NewOutgoingTlsContext(const TlsServerSettings& settings,
+                                                          std::string own_address) {
   if (!OutgoingUsesTls(settings)) return std::shared_ptr<TlsContext>();
   TlsOptions options;
   const bool own = settings.client_certificate_path.empty() && settings.client_key_path.empty();
@@ -109,7 +127,10 @@ Result<std::shared_ptr<TlsContext>> NewOutgoingTlsContext(const TlsServerSetting
   options.private_key_path = own ? settings.private_key_path : settings.client_key_path;
   options.private_key_password = own ? settings.private_key_password : settings.client_key_password;
   options.trusted_ca_path = settings.client_trusted_ca_path;
-  options.verify_peer = settings.client_verify;
+  options.verify_peer = VerifiesServers(settings);
+  options.own_address = std::move(own_address);
+  if (options.verify_peer && options.trusted_ca_path.empty())
+    options.verify_remedy = " (set tls.client.trustCertPath to the servers' CA)";
   options.protocols = settings.protocols;
   options.ciphers = settings.ciphers;
   Result<std::shared_ptr<TlsContext>> context = TlsContext::NewClient(options);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "common/config/config.h"
@@ -30,8 +31,8 @@ struct TlsServerSettings {
   std::string protocols;
   std::string ciphers;
   // For outgoing connections, such as those of a broker to NameServers and other brokers.
-  bool client_enable = false;  // kEnforcing mode implies this (OutgoingUsesTls).
-  bool client_verify = false;  // Off, as in Apache. The SDK verifies by default.
+  bool client_enable = false;         // kEnforcing mode implies this (OutgoingUsesTls).
+  std::optional<bool> client_verify;  // As written; see VerifiesServers.
   std::string client_trusted_ca_path;
   // The client certificate for servers that request one. If empty, the server certificate is used.
   std::string client_certificate_path;
@@ -43,11 +44,18 @@ inline bool OutgoingUsesTls(const TlsServerSettings& settings) {
   return settings.client_enable || settings.mode == TlsMode::kEnforcing;
 }
 
+// Whether outgoing TLS connections verify the peer's certificate (decision 0193).
+inline bool VerifiesServers(const TlsServerSettings& settings) {
+  return settings.client_verify.value_or(!settings.client_trusted_ca_path.empty() ||
+                                         settings.mode == TlsMode::kEnforcing);
+}
+
 const OptionTable<TlsServerSettings>& TlsServerOptionTable();
 
 // Null if the mode is kDisabled. Errors name the option and the file.
 Result<std::shared_ptr<TlsContext>> NewServerTlsContext(const TlsServerSettings& settings);
-// The context for outgoing connections; null unless OutgoingUsesTls.
-Result<std::shared_ptr<TlsContext>> NewOutgoingTlsContext(const TlsServerSettings& settings);
+// The context for outgoing connections; null unless OutgoingUsesTls. See TlsOptions::own_address.
+Result<std::shared_ptr<TlsContext>> NewOutgoingTlsContext(const TlsServerSettings& settings,
+                                                          std::string own_address = {});
 
 }  // namespace orbitmq::net

@@ -89,6 +89,8 @@ class TlsConnection final : public Connection, public ConnectionEvents {
   }
   void ConnectTo(const std::string& host) {
     SSL_set_connect_state(ssl_.get());
+    if (raw_->remote().ToString() == OptionsOf(*context_).own_address)
+      SSL_set_verify(ssl_.get(), SSL_VERIFY_NONE, nullptr);
     X509_VERIFY_PARAM* verify = SSL_get0_param(ssl_.get());
     // True if `host` is an IP address. The certificate must then list this address, and no SNI is sent.
     const bool literal = X509_VERIFY_PARAM_set1_ip_asc(verify, host.c_str()) == 1;
@@ -374,7 +376,8 @@ std::string TlsConnection::Reason() const {
   const long verify = SSL_get_verify_result(ssl_.get());
   if (!established_ && verify != X509_V_OK) {
     ERR_clear_error();
-    return std::string("certificate verify failed: ") + X509_verify_cert_error_string(verify);
+    return std::string("certificate verify failed: ") + X509_verify_cert_error_string(verify) +
+           OptionsOf(*context_).verify_remedy;
   }
   // A fatal alert looks like a shutdown, but it leaves an error in the queue.
   const bool shut_down = (SSL_get_shutdown(ssl_.get()) & SSL_RECEIVED_SHUTDOWN) != 0;

@@ -301,6 +301,7 @@ class OpenSslContext final : public TlsContext {
     const MutexLock lock(mutex_);
     return certificates_;
   }
+  const TlsOptions& options() const { return options_; }
   uint64_t trust_removals() const { return trust_removals_.load(); }
 
  private:
@@ -349,6 +350,10 @@ Result<std::shared_ptr<TlsContext>> TlsContext::NewClient(const TlsOptions& opti
 
 CertificateList CertificatesOf(const TlsContext& context) {
   return static_cast<const OpenSslContext&>(context).certificates();
+}
+
+const TlsOptions& OptionsOf(const TlsContext& context) {
+  return static_cast<const OpenSslContext&>(context).options();
 }
 
 uint64_t TrustRemovalsOf(const TlsContext& context) {

@@ -26,6 +26,8 @@ std::string OpenSslReason();
 
 CertificateSummary SummarizeCertificate(std::string_view use, const X509* certificate);
 
+const TlsOptions& OptionsOf(const TlsContext& context);
+
 // How often a reload of `context` has removed a trusted CA. Cheap enough to call for each read and write.
 uint64_t TrustRemovalsOf(const TlsContext& context);
 // Whether the peer's certificate, if the handshake verified one, chains to a CA that `context` trusts now.

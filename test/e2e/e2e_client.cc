@@ -56,6 +56,7 @@ void Print(const std::string& line) {
 
 orbitmq::ClientOptions CommonOptions(const Args& args) {
   orbitmq::ClientOptions options;
+  options.allow_plaintext_credentials = true;  // The tests' machines are network namespaces.
   options.namesrv_addr = Text(args, "namesrv");
   options.route_poll_interval = orbitmq::Millis(1000);
   options.tls.enabled = !Text(args, "ca").empty();

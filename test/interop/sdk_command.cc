@@ -87,6 +87,7 @@ void Command::WaitEnded() {
 
 ClientOptions Command::Client(const std::string& role) const {
   ClientOptions options;
+  options.allow_plaintext_credentials = true;  // The tests' machines are network namespaces.
   options.namesrv_addr = Text("namesrv");
   options.instance_name = Text("instance", role + "-" + id_ + "-" + std::to_string(getpid()));
   options.name_space = Text("namespace");

@@ -57,6 +57,7 @@ broker::BrokerOptions PairedBrokerOptions(broker::BrokerRole role, const std::st
 
 ClientOptions SmallClientOptions(const std::string& namesrvs) {
   ClientOptions options;
+  options.allow_plaintext_credentials = true;
   options.namesrv_addr = namesrvs;
   options.request_timeout = std::chrono::milliseconds(2000);
   options.route_poll_interval = std::chrono::milliseconds(3000);

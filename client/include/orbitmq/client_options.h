@@ -154,8 +154,8 @@ struct ClientOptions {
   bool sign_route_queries = true;
 
   // Whether signed requests may go to another machine without TLS. If false, they fail with
-  // kFailedPrecondition.
-  bool allow_plaintext_credentials = true;
+  // kFailedPrecondition. If true, the client logs a warning for each such server.
+  bool allow_plaintext_credentials = false;
 
   // Receives this client's log lines. If unset, see `log_to_stderr`. Lines about a shared connection go to
   // every client that shares it. A recurring warning is logged once per minute, with a count. The callback is

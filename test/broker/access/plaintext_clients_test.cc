@@ -35,6 +35,7 @@ class PlaintextClientsTest : public AccessFixture {
   static BrokerOptions Enforcing(net::AccessOptions access) {
     BrokerOptions options = Options();
     options.tls.mode = net::TlsMode::kEnforcing;
+    options.tls.client_verify = false;  // The certificates are generated.
     options.grpc_server_port = 8081;
     options.access = std::move(access);
     return options;
@@ -46,6 +47,7 @@ class PlaintextClientsTest : public AccessFixture {
     options.enable_controller = true;
     options.controller = {"g", "n0-" + kController.ToString(), "n0", "/embedded"};
     options.tls.mode = net::TlsMode::kEnforcing;
+    options.tls.client_verify = false;  // The certificates are generated.
     options.access = access;
     secured_namesrv_ = namesrv::Namesrv::Start(secured_env_, options).value();
     Start(Enforcing(access));

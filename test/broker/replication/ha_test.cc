@@ -367,6 +367,7 @@ class HaTlsTest : public HaTest {
   static BrokerOptions Enforcing(BrokerRole role) {
     BrokerOptions options = OptionsFor(role);
     options.tls.mode = net::TlsMode::kEnforcing;
+    options.tls.client_verify = false;  // The certificates are generated.
     return options;
   }
   void StartMasterWithALog(const BrokerOptions& options) {

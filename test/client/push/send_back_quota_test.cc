@@ -43,6 +43,7 @@ class SendBackQuotaTest : public PopTest, public testing::WithParamInterface<Del
     options.consume_threads = 1;
     options.pop_invisible_time = seconds(4);
     options.client.credentials = {"admin", broker::access::PasswordOf("admin")};
+    options.client.allow_plaintext_credentials = true;
     cluster_.AddPushConsumer(options,
                              [this](std::span<const ReceivedMessage> messages, ConsumeContext& context) {
                                delivered_.push_back(messages.front());

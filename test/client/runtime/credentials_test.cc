@@ -37,6 +37,7 @@ class CredentialsTest : public ConsumerTest {
     }
     client_ = Client();
     client_.credentials = {"alice", "hush"};
+    client_.allow_plaintext_credentials = true;
     client_.log_level = ClientLogLevel::kDebug;
     client_.log = [lines = lines_](ClientLogLevel, std::string_view line) { lines->append(line); };
   }
@@ -95,6 +96,29 @@ TEST_F(CredentialsTest, ProducerConsumerAndTraces_SignEveryRequest) {
   EXPECT_FALSE(a_->fake.StoredBodies(std::string(names::kTraceTopic)).empty());
   EXPECT_EQ(signed_codes_, std::set<int32_t>(std::begin(kCodes), std::end(kCodes)));
   EXPECT_EQ(invalid_count_, 0);
+}
+
+TEST_F(CredentialsTest, AnotherMachineWithoutTls_ByDefault_GetsNoSignature) {
+  client_.allow_plaintext_credentials = ClientOptions().allow_plaintext_credentials;
+  for (const bool signs_routes : {true, false}) {
+    client_.sign_route_queries = signs_routes;
+    StartProducer(Signing());
+    const Status error = Send(NewMessage("x")).status();
+    EXPECT_EQ(error.code(), StatusCode::kFailedPrecondition) << error.text();
+    EXPECT_NE(error.text().find("allow_plaintext_credentials"), std::string::npos) << error.text();
+    Shutdown(*std::exchange(producer_, nullptr), seconds(1));
+  }
+  EXPECT_TRUE(signed_codes_.empty());
+}
+
+TEST_F(CredentialsTest, AnotherMachineWithoutTls_IfAllowed_IsWarnedOfOnce) {
+  StartProducer(Signing());
+  ASSERT_TRUE(Send(NewMessage("x")).ok());
+  EXPECT_NE(lines_->find("sending credentials without TLS"), std::string::npos) << *lines_;
+  lines_->clear();
+  Run(seconds(90));
+  ASSERT_TRUE(Send(NewMessage("y")).ok());
+  EXPECT_EQ(lines_->find("without TLS"), std::string::npos) << *lines_;
 }
 
 TEST_F(CredentialsTest, Environment_IsUsedOnlyWithoutOptions) {

@@ -328,7 +328,7 @@ class TlsBetweenServersTest : public TlsTest {
     settings_.certificate_path = Path("server.pem");
     settings_.private_key_path = Path("server.key");
     settings_.trusted_ca_path = settings_.client_trusted_ca_path = Path("ca.pem");
-    settings_.need_client_certificate = settings_.client_verify = true;
+    settings_.need_client_certificate = true;
     auto server = NewServerTlsContext(settings_);
     ASSERT_TRUE(server.ok()) << server.status().ToString();
     StartServer({.listen = {{"127.0.0.1", 0}}, .tls_mode = settings_.mode, .tls = *server});
@@ -349,6 +349,39 @@ TEST_F(TlsBetweenServersTest, OutgoingCall_PresentsServerCertificate) {
 TEST_F(TlsBetweenServersTest, NoClientCertificate_IsRejected) {
   Client(TlsClient("ca.pem"));
   EXPECT_FALSE(EchoAt("127.0.0.1").ok());
+}
+
+TEST(OutgoingTls, Verification_FollowsTheCaAndTheMode_UnlessWritten) {
+  const std::pair<const char*, bool> files[] = {
+      {"tls.enable=true", false},
+      {"tls.client.trustCertPath=ca.pem", true},
+      {"tls.server.mode=enforcing", true},
+      {"tls.client.authServer=true", true},
+      {"tls.client.authServer=false\ntls.server.mode=enforcing\ntls.client.trustCertPath=ca.pem", false}};
+  for (const auto& [text, verifies] : files) {
+    TlsServerSettings settings;
+    const OptionBinding binding = TlsServerOptionTable().Bind(settings);
+    ASSERT_TRUE(ApplyConfig({binding}, *ParseProperties(text, "f"), ApplyMode::kStrictStart).status().ok());
+    EXPECT_EQ(VerifiesServers(settings), verifies) << text;
+    EXPECT_EQ(RenderProperties({binding}).find("authServer=true") != std::string::npos, verifies) << text;
+    EXPECT_FALSE(settings.asks_for_client_certificate()) << text;
+  }
+}
+
+TEST_F(TlsTest, EnforcingServer_WithoutACa_TrustsOnlyItsOwnProcess) {
+  StartTls(TlsMode::kEnforcing);
+  TlsServerSettings settings;
+  settings.mode = TlsMode::kEnforcing;
+  RpcClientOptions client = QuickClient();
+  client.tls = NewOutgoingTlsContext(settings, "127.0.0.1:1").value();
+  Client(client);
+  const Status rejected = EchoAt("127.0.0.1").status();
+  EXPECT_NE(rejected.text().find("set tls.client.trustCertPath"), std::string::npos) << rejected.text();
+  ShutdownClient();
+  client.tls =
+      NewOutgoingTlsContext(settings, Endpoint{"127.0.0.1", server_endpoint().port}.ToString()).value();
+  Client(client);
+  EXPECT_TRUE(EchoAt("127.0.0.1").ok());
 }
 
 // The parameter is whether the server's trust file changes, or else the client's.

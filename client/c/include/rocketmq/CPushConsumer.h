@@ -74,8 +74,8 @@ ROCKETMQ_C_LINKAGE int SetPushConsumerSsl(CPushConsumer* consumer, int enabled);
 
 // Sets the properties file with the TLS settings. The default is `/etc/rocketmq/tls.properties`, if it
 // exists. The keys are `tls.client.` followed by `certPath`, `keyPath`, `keyPassword`, `trustCertPath` and
-// `authServer`. As in Apache's clients, the server's certificate is verified only with
-// `tls.client.authServer=true`.
+// `authServer`. If that is omitted, the server's certificate is verified if the file has `trustCertPath` or
+// `tls.server.mode=enforcing`.
 ROCKETMQ_C_LINKAGE int SetPushConsumerSslPropertyFile(CPushConsumer* consumer, const char* path);
 
 // Sets the directory for the log file, `client-<pid>-<number>.log`. The default is the environment variable

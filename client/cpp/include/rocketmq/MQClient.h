@@ -65,8 +65,8 @@ class ROCKETMQ_CLASS OrbitMQClientBase {
                                           const std::string& channel);
 
   // Whether to use TLS, and the file with the `tls.client.*` properties (if empty,
-  // /etc/rocketmq/tls.properties). The server's certificate is verified only with
-  // `tls.client.authServer=true`.
+  // /etc/rocketmq/tls.properties). Unless `tls.client.authServer` decides, the server's certificate is
+  // verified if the file has `tls.client.trustCertPath` or `tls.server.mode=enforcing`.
   ROCKETMQ_ABI bool getEnableSsl() const { return tls_; }
   ROCKETMQ_ABI void setEnableSsl(bool enabled) { tls_ = enabled; }
   ROCKETMQ_ABI const std::string& getSslPropertyFile() const { return tls_file_; }
