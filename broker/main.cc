@@ -16,9 +16,12 @@
 
 #include <gflags/gflags.h>
 
+#include "broker/admin/broker_admin.h"
 #include "broker/broker.h"
+#include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
 #include "common/base/strings.h"
+#include "common/config/config_file.h"
 #include "common/env/posix_file_system.h"
 #include "common/process/child_process.h"
 #include "common/process/cpu_quota.h"
@@ -42,8 +45,9 @@ DEFINE_bool(h, false, "print this help, then exit");
 DEFINE_string(set, "",
               "override options of the configuration file: key=value[,key=value...]; may be repeated");
 DEFINE_bool(strict, false, "treat unknown options as errors instead of warnings");
-DEFINE_bool(standalone, false,
-            "also run a NameServer in this process; both listen on loopback unless bindAddress is set");
+DEFINE_bool(
+    standalone, false,
+    "also run a NameServer in this process; both listen on loopback unless an option names another address");
 DEFINE_bool(enable_proxy, false, "serve gRPC clients, on port 8081 unless grpcServerPort names another");
 DEFINE_int32(namesrv_port, 9876, "NameServer port for --standalone; 0 picks any free port");
 DEFINE_int32(namesrv_external_port, 0,
@@ -51,8 +55,7 @@ DEFINE_int32(namesrv_external_port, 0,
 DEFINE_string(console, "127.0.0.1:8080",
               "host:port of the web console of --standalone, or off; port 0 picks any free port; "
               "needs mqadmin in the same directory");
-DEFINE_bool(console_allow_anonymous, false,
-            "let the web console listen beyond loopback although the broker does not enforce access control");
+DEFINE_bool(console_allow_anonymous, false, "like allowAnonymous=true, but only for the web console");
 DEFINE_string(data_dir, "", "data directory (overrides storePathRootDir); ./data if neither is set");
 DEFINE_bool(
     accept_missing, false,
@@ -128,29 +131,12 @@ struct LoadedConfig {
   bool data_directory_is_default = false;
 };
 
-bool IsWildcard(std::string_view host) { return host.empty() || host == "0.0.0.0" || host == "::"; }
-
-// A standalone broker advertises the address that it listens on, unless that is every address.
-void DefaultStandaloneHost(LoadedConfig& config) {
-  BrokerOptions& options = config.options;
-  if (!options.broker_ip1.empty()) return;
-  if (IsWildcard(options.bind_address)) {
-    config.report.notes.push_back(
-        "--standalone: advertising this machine's first non-loopback address; in a container or behind NAT, "
-        "set brokerIP1 to an address that clients can reach");
-  } else {
-    // Message ids cannot hold a host name.
-    options.broker_ip1 = options.bind_address == "localhost" ? kLoopback : options.bind_address;
-  }
-}
-
 bool SetsAny(std::span<const ConfigEntry> entries, std::initializer_list<std::string_view> keys) {
   return std::ranges::any_of(
       entries, [keys](const ConfigEntry& entry) { return std::ranges::find(keys, entry.key) != keys.end(); });
 }
 
 void SetStandaloneDefaults(std::span<const ConfigEntry> entries, BrokerOptions& options) {
-  options.bind_address = kLoopback;
   options.grpc_server_port = kStandardGrpcPort;
   options.namesrv_addr.clear();
   // Such a broker shares its disk, often a large and nearly full one, with other programs.
@@ -191,7 +177,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
     options.namesrv_addr = FLAGS_n;
     config.overrides.push_back({"namesrvAddr", FLAGS_n, "-n"});
   }
-  if (FLAGS_standalone) DefaultStandaloneHost(config);
+  options.access.in_container = process::InContainerImage();
   if (FLAGS_enable_proxy && options.grpc_server_port == 0) options.grpc_server_port = kStandardGrpcPort;
   options.config_file = FLAGS_c;
   options.accept_missing = FLAGS_accept_missing;
@@ -210,6 +196,31 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (options.server_selector_threads == 0)
     options.server_selector_threads = std::min(options.processor_count, 4);
   return config;
+}
+
+// Broker::Start checks the exposure too, but only after the data directory was created and an embedded
+// NameServer has begun to listen.
+Status ChooseBindAddress(FileSystem& files, LoadedConfig& config) {
+  // A run-time change may have named a peer. Broker::Start reports it if these changes are unreadable.
+  BrokerOptions started = config.options;
+  if (auto saved = ReadSavedOptions(files, OptionFilesOf(started), BindBrokerOptions(started)); saved.ok()) {
+    saved->insert(saved->end(), config.overrides.begin(), config.overrides.end());
+    (void)ApplyConfig(BindBrokerOptions(started), *saved, ApplyMode::kStart);
+  }
+  if (started.bind_address.empty()) {
+    net::Exposure broker = ExposureOf(started);
+    broker.prefers_loopback = FLAGS_standalone;
+    started.bind_address = net::DefaultBindAddress(broker);
+  }
+  if (Status s = ResolveDefaults(net::NewRealEnv(NullLogger())->identity(), started); !s.ok()) return s;
+  if (Status s = net::CheckAccessOptions(started.tls, started.access); !s.ok()) return s;
+  config.options.bind_address = started.bind_address;
+  if (FLAGS_standalone && net::IsWildcard(started.bind_address) && config.options.broker_ip1.empty()) {
+    config.report.notes.push_back(
+        "--standalone: advertising this machine's first non-loopback address; in a container or behind NAT, "
+        "set brokerIP1 to an address that clients can reach");
+  }
+  return net::CheckExposure(ExposureOf(started));
 }
 
 std::string AbsolutePathOf(std::string_view path) {
@@ -270,7 +281,7 @@ Status CheckDataDirectory(FileSystem& files, const std::string& root) {
 
 Endpoint OwnAddress(const namesrv::Namesrv& nameserver) {
   Endpoint own = nameserver.local();
-  if (IsWildcard(own.host)) own.host = kLoopback;
+  if (net::IsWildcard(own.host)) own.host = kLoopback;
   return own;
 }
 
@@ -306,15 +317,12 @@ Result<std::vector<std::string>> ReadConsoleFlags(const BrokerOptions& broker) {
   const auto address = ParseListenAddress(FLAGS_console);
   if (!address.ok()) return address.status().Annotate("--console");
   // This only makes the error fatal and early. The console checks the address that it has actually bound.
-  if (!net::IsLoopback(address->host) && !broker.access.enforced() && !FLAGS_console_allow_anonymous) {
-    return Status(
-        StatusCode::kInvalidArgument,
-        "--console: without access control, anyone who reaches this address could change the broker; "
-        "listen on 127.0.0.1, or add --console-allow-anonymous");
-  }
+  const bool anonymous = broker.access.allow_anonymous || FLAGS_console_allow_anonymous;
+  if (!net::IsLoopback(address->host) && !broker.access.enforced() && !anonymous)
+    return net::AnonymousAccessError(ExposureOf(broker), StrCat("--console ", FLAGS_console));
   arguments = {"console", StrCat("--listen=", FLAGS_console),
                broker.access.enforced() ? "--access-control=true" : "--access-control=false"};
-  if (FLAGS_console_allow_anonymous) arguments.emplace_back("--allow-anonymous");
+  if (anonymous) arguments.emplace_back("--allow-anonymous");
   // The peer is this process. The server's certificate is not presented, because it may carry rights.
   // Passwords need TLS too, because the broker may advertise an address of another machine.
   const bool serves_tls = broker.tls.mode != net::TlsMode::kDisabled &&
@@ -386,7 +394,8 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
     if (!started.ok()) return Fail(log, started.status());
     nameserver = *std::move(started);
   }
-  net::WarnIfOpenToNetwork(log, options.access, options.bind_address);
+  net::WarnIfOpenToNetwork(log, ExposureOf(options));
+  const std::string loopback_notice = net::LoopbackNotice(ExposureOf(options));
   net::WarnOfExposedSecrets(*env, {options.access, options.tls, options.config_file});
   const Duration registration_timeout = StartupRegistrationTimeout(options);
   options.request_exit = process::RaiseStopSignal;  // The failed store then makes the shutdown fail.
@@ -396,6 +405,7 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   // serving and registration with the NameServers has succeeded or failed.
   (*broker)->AwaitRegistration(registration_timeout);
   auto console = console_arguments->empty() ? nullptr : StartConsole(*env, *console_arguments, *nameserver);
+  std::fputs(loopback_notice.c_str(), stderr);
   if (nameserver != nullptr) {
     if (const auto grpc = (*broker)->grpc_address())
       std::fprintf(stderr, "gRPC clients can connect to %s\n", grpc->ToString().c_str());
@@ -431,14 +441,14 @@ int Run() {
   const auto files = NewPosixFileSystem();
   auto config = ReadOptions(*files);
   if (!config.ok()) return Fail(config.status());
+  // An operator checks a file with -p before stopping the broker that is running.
+  if (Status s = ChooseBindAddress(*files, *config); !s.ok()) return Fail(s);
+  if (const auto console = ReadConsoleFlags(config->options); !console.ok()) return Fail(console.status());
   if (FLAGS_p || FLAGS_m) {
     // Fill in unset names and addresses from this host.
     const auto env = net::NewRealEnv(NullLogger());
     const Status resolved = ResolveDefaults(env->identity(), config->options);
     if (!resolved.ok()) return Fail(resolved);
-    // An operator checks the file this way before stopping the broker that is running.
-    if (Status s = net::CheckAccessOptions(config->options.tls, config->options.access); !s.ok())
-      return Fail(s);
     LoadedConfig located = *config;
     if (Status s = LocateStore(*files, located); !s.ok()) return Fail(s);
     // The data directory may be unreadable for this user, which only leaves the defaults of the base level.

@@ -42,6 +42,7 @@ Result<NamesrvOptions> ReadOptions(Env& env, Logger& log) {
       process::ReadOptions(env.files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, BindNamesrvOptions(options), log);
   if (!read.ok()) return read;
   options.config_file = FLAGS_c;
+  options.access.in_container = process::InContainerImage();
   options.overrides = process::ReadOverrides(FLAGS_set, BindNamesrvOptions(options));
   return options;
 }
@@ -56,16 +57,19 @@ int Run() {
   const std::unique_ptr<Env> env = net::NewRealEnv(**log);
   auto options = ReadOptions(*env, **log);
   if (!options.ok()) return Fail(**log, options.status());
+  if (Status s = net::CheckAccessOptions(options->tls, options->access); !s.ok()) return Fail(**log, s);
+  if (Status s = ResolveBindAddress(*options); !s.ok()) return Fail(**log, s);
   if (FLAGS_p) {
-    if (Status s = net::CheckAccessOptions(options->tls, options->access); !s.ok()) return Fail(**log, s);
     std::fputs(RenderProperties(BindNamesrvOptions(*options)).c_str(), stdout);
     return 0;
   }
-  net::WarnIfOpenToNetwork(**log, options->access, options->bind_address);
+  net::WarnIfOpenToNetwork(**log, ExposureOf(*options));
+  const std::string loopback_notice = net::LoopbackNotice(ExposureOf(*options));
   net::WarnOfExposedSecrets(*env, {options->access, options->tls, options->config_file});
   auto namesrv = Namesrv::Start(*env, *std::move(options));
   if (!namesrv.ok()) return Fail(**log, namesrv.status());
   if (Status agreed = (*namesrv)->AwaitControllers(); !agreed.ok()) return Fail(**log, agreed);
+  std::fputs(loopback_notice.c_str(), stderr);
   // Scripts wait for this line. It is the same as Apache's.
   std::printf("The Name Server boot success. serializeType=JSON, address %s\n",
               (*namesrv)->local().ToString().c_str());

@@ -243,6 +243,7 @@ Result<std::unique_ptr<Namesrv>> Namesrv::Start(Env& env, NamesrvOptions options
                          options.listen_port, "; choose another with ", options.external_port_option));
   }
   if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
+  if (Status s = ResolveBindAddress(options); !s.ok()) return s;
   auto kv = KvConfig::Load(env.files(), env.log(), options.KvConfigPath());
   if (!kv.ok()) return kv.status().Annotate("name server");
   auto process = std::make_unique<NamesrvProcess>(env, std::move(options), *std::move(kv));

@@ -55,8 +55,10 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable() {
           IntOption<&O::external_listen_port>(
               "externalListenPort", {0, 65535}, Reload::kNo,
               "A second TCP port, on which routes list each broker's externalAddress. 0 means none."),
-          TextOption<&O::bind_address>("bindAddress", Reload::kNo,
-                                       "The local IP address on which the NameServer listens."),
+          TextOption<&O::bind_address>(
+              "bindAddress", Reload::kNo,
+              "The local IP address on which the NameServer listens. If empty: 0.0.0.0 with authentication, "
+              "required client certificates or allowAnonymous, and otherwise loopback."),
           TextOption<&O::home>(
               "rocketmqHome", Reload::kNo,
               "The base directory for data files: namesrv/ and, with an embedded controller, controller/. "
@@ -121,6 +123,24 @@ std::vector<OptionBinding> BindNamesrvOptions(NamesrvOptions& options) {
           net::MetricsOptionTable().Bind(options.metrics),
           LimitOptionTable(LimitScope::kServer).Bind(options.limits),
           controller::ControllerOptionTable().Bind(options.controller)};
+}
+
+net::Exposure ExposureOf(const NamesrvOptions& options) {
+  net::Exposure server{.access = options.access,
+                       .tls = options.tls,
+                       .bind_address = options.bind_address,
+                       .metrics_host = options.metrics.own_host()};
+  if (options.enable_controller) {
+    controller::AddPeers(options.controller, server);
+  } else {
+    server.AddEndpoints("controllerAddr", options.controller_addr);
+  }
+  return server;
+}
+
+Status ResolveBindAddress(NamesrvOptions& options) {
+  if (options.bind_address.empty()) options.bind_address = net::DefaultBindAddress(ExposureOf(options));
+  return net::CheckExposure(ExposureOf(options));
 }
 
 }  // namespace orbitmq::namesrv

@@ -8,7 +8,7 @@
 #include "common/config/config.h"
 #include "common/limits/limit_table.h"
 #include "namesrv/controller/controller_options.h"
-#include "remoting/access/access_options.h"
+#include "remoting/access/exposure.h"
 #include "remoting/http/metrics_server.h"
 #include "remoting/rpc/server_options.h"
 
@@ -19,9 +19,9 @@ namespace orbitmq::namesrv {
 struct NamesrvOptions {
   int32_t listen_port = 9876;
   int32_t external_listen_port = 0;  // 0 = none.
-  std::string bind_address = "0.0.0.0";
-  std::string home;            // rocketmqHome. Only used for the default of kv_config_path.
-  std::string kv_config_path;  // Empty = <home>/namesrv/kvConfig.json.
+  std::string bind_address;          // Empty until ResolveBindAddress has chosen one.
+  std::string home;                  // rocketmqHome. Only used for the default of kv_config_path.
+  std::string kv_config_path;        // Empty = <home>/namesrv/kvConfig.json.
   std::string config_store_path;
   // The file given with -c; not an option itself. If empty, remote changes last only until restart.
   std::string config_file;
@@ -59,5 +59,10 @@ const OptionTable<NamesrvOptions>& NamesrvOptionTable();
 
 // All option tables for a namesrv.conf, bound to `options`.
 std::vector<OptionBinding> BindNamesrvOptions(NamesrvOptions& options);
+
+// Includes the embedded controller.
+net::Exposure ExposureOf(const NamesrvOptions& options);
+// Fills in an omitted bindAddress, and returns the result of net::CheckExposure.
+Status ResolveBindAddress(NamesrvOptions& options);
 
 }  // namespace orbitmq::namesrv

@@ -13,6 +13,7 @@ orbitmq_module(NAME remoting
     access/cluster_access.cc
     access/cluster_key.cc
     access/configured_account.cc
+    access/exposure.cc
     access/failure_limiter.cc
     access/key_file.cc
     access/member_network.cc

@@ -112,6 +112,9 @@ ConfigReport BrokerAdmin::ApplyUpdate(const net::ServerRequest& request, std::ve
   ConfigReport report = ApplyConfig(BindBrokerOptions(options), entries, ApplyMode::kReload);
   if (!report.errors.empty()) return report;
   if (Status resolved = ResolveNameservers(options); !resolved.ok()) return error(resolved.text());
+  // The broker could not serve such a peer, and would refuse its next start.
+  if (Status allowed = net::CheckExposure(ExposureOf(options)); !allowed.ok())
+    return error(StrCat(allowed.text(), " in its configuration, and restart it"));
   const bool other_nameservers = options.namesrv_addr != previous_nameservers;
   if (other_nameservers && options.namesrv_addr.empty())
     return error("namesrvAddr: cannot become empty while running; name a NameServer");
@@ -315,10 +318,12 @@ void BrokerAdmin::GetUnsavedConfig(net::ServerRequest request) {
 }
 
 void BrokerAdmin::DescribeConfig(net::ServerRequest request) {
+  const auto running = deps_.options.Get();
   BrokerOptions defaults;
+  defaults.bind_address = net::DefaultBindAddress(ExposureOf(*running));
   // Defaults that depend on the machine would otherwise look like changes.
-  defaults.machine_memory_bytes = deps_.options.Get()->machine_memory_bytes;
-  defaults.processor_count = deps_.options.Get()->processor_count;
+  defaults.machine_memory_bytes = running->machine_memory_bytes;
+  defaults.processor_count = running->processor_count;
   (void)ResolveDefaults(deps_.env.identity(), defaults);
   proto::OptionDescriptionList body;
   for (const OptionBinding& binding : BindBrokerOptions(defaults)) {

@@ -45,6 +45,32 @@ Status CheckAdvertisedHost(std::string_view host) {
           StrCat("'", Printable(host), "' is neither an IP address nor a host name")};
 }
 
+net::Exposure ExposureOf(const BrokerOptions& options) {
+  net::Exposure broker{.access = options.access,
+                       .tls = options.tls,
+                       .bind_address = options.bind_address,
+                       .metrics_host = options.metrics.own_host(),
+                       .advertised_host = options.broker_ip1,
+                       .plaintext_replication = options.ha_plain_text_enable,
+                       .prefers_loopback = !options.embedded_namesrv_addr.empty()};
+  broker.AddHost("brokerIP1", options.broker_ip1);
+  broker.AddHost("brokerIP2", options.broker_ip2);
+  broker.AddEndpoints("externalAddress", options.external_address);
+  broker.AddEndpoints("namesrvAddr", options.namesrv_addr);
+  broker.AddEndpoints("haMasterAddress", options.ha_master_address);
+  if (options.enable_controller_mode) broker.AddEndpoints("controllerAddr", options.controller_addr);
+  return broker;
+}
+
+void ResolveAddresses(const ProcessIdentity& identity, BrokerOptions& options) {
+  if (options.bind_address.empty()) options.bind_address = net::DefaultBindAddress(ExposureOf(options));
+  // Message ids cannot hold a host name, and the broker must listen where they lead.
+  if (options.bind_address == "localhost") options.bind_address = "127.0.0.1";
+  if (options.broker_ip1.empty())
+    options.broker_ip1 = net::IsWildcard(options.bind_address) ? identity.ip : options.bind_address;
+  if (options.broker_ip2.empty()) options.broker_ip2 = options.broker_ip1;
+}
+
 Endpoint AdvertisedEndpoint(const BrokerOptions& options, uint16_t port) {
   return {options.broker_ip1,
           options.advertised_port > 0 ? static_cast<uint16_t>(options.advertised_port) : port};

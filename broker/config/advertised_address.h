@@ -11,6 +11,7 @@
 #include "common/base/endpoint.h"
 #include "common/env/env.h"
 #include "common/message/message_codec.h"
+#include "remoting/access/exposure.h"
 
 namespace orbitmq::broker {
 
@@ -19,6 +20,12 @@ namespace orbitmq::broker {
 // Accepts an IPv4 or IPv6 literal or a host name (letters, digits, '-', '_', '.', at most 253 bytes).
 // Otherwise returns kInvalidArgument.
 Status CheckAdvertisedHost(std::string_view host);
+
+// Every address on which the broker listens, that it advertises, or at which it expects a peer.
+net::Exposure ExposureOf(const BrokerOptions& options);
+
+// Fills in bindAddress, brokerIP1 and brokerIP2 where they are omitted.
+void ResolveAddresses(const ProcessIdentity& identity, BrokerOptions& options);
 
 // The address at which clients and other servers reach a broker that listens on `port`.
 Endpoint AdvertisedEndpoint(const BrokerOptions& options, uint16_t port);

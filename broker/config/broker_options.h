@@ -47,7 +47,7 @@ struct BrokerOptions {
   std::string namesrv_addr;
   std::string broker_ip1;
   std::string broker_ip2;
-  std::string bind_address = "0.0.0.0";
+  std::string bind_address;
   int32_t listen_port = 10911;
   int32_t ha_listen_port = 0;
   int32_t grpc_server_port = 0;

@@ -23,14 +23,18 @@ void AddNetworkOptions(BrokerRows& rows) {
            "namesrvAddr", Reload::kYes,
            "NameServer addresses as host:port, separated by ';'. A host name stands "
            "for all of its addresses. If empty, $NAMESRV_ADDR is used if it is set."),
-       TextOption<&B::broker_ip1>("brokerIP1", Reload::kNo,
-                                  "IP address or host name advertised to clients. If empty, the host's first "
-                                  "non-loopback address is used. On a broker without replicas, a run-time "
-                                  "change lasts until the next restart."),
+       TextOption<&B::broker_ip1>(
+           "brokerIP1", Reload::kNo,
+           "IP address or host name advertised to clients. If empty, bindAddress is used or, if that is "
+           "0.0.0.0 or ::, the host's first non-loopback address. On a broker without replicas, a run-time "
+           "change lasts until the next restart."),
        TextOption<&B::broker_ip2>(
            "brokerIP2", Reload::kNo,
            "IP address or host name advertised to slaves for replication. If empty, brokerIP1 is used."),
-       TextOption<&B::bind_address>("bindAddress", Reload::kNo, "Local address to listen on."),
+       TextOption<&B::bind_address>("bindAddress", Reload::kNo,
+                                    "Local address to listen on. If empty: 0.0.0.0 with authentication, "
+                                    "required client certificates or allowAnonymous, and otherwise loopback. "
+                                    "With --standalone, loopback unless another option names a remote host."),
        IntOption<&B::listen_port>(
            "listenPort", {0, 65535}, Reload::kNo,
            "TCP port for client connections; 0 picks any free port. The broker also "

@@ -124,8 +124,7 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) 
   if (Status s = ResolveNameservers(options); !s.ok()) return s;
   if (options.broker_name.empty()) options.broker_name = identity.host_name;
   if (options.broker_name.empty()) options.broker_name = "DEFAULT_BROKER";
-  if (options.broker_ip1.empty()) options.broker_ip1 = identity.ip;
-  if (options.broker_ip2.empty()) options.broker_ip2 = options.broker_ip1;
+  ResolveAddresses(identity, options);
   if (options.store_path_root_dir.empty()) options.store_path_root_dir = "./data";
   if (Status s = ResolveController(options); !s.ok()) return s;
   if (Status s = CheckReplication(options); !s.ok()) return s;

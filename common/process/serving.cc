@@ -6,6 +6,7 @@
 
 #include <cctype>
 #include <cstdio>
+#include <cstdlib>
 #include <map>
 
 #include "common/base/limits.h"
@@ -158,6 +159,8 @@ Status ReadOptions(FileSystem& files, const OptionSources& sources, std::span<co
   for (const std::string& note : report.notes) log.Info(note);
   return report.status();
 }
+
+bool InContainerImage() { return std::getenv("ORBITMQ_IN_CONTAINER") != nullptr; }
 
 int Fail(std::string_view program, const Status& why, FileLogger* log) {
   if (log != nullptr) log->Flush();

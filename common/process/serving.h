@@ -88,4 +88,7 @@ std::optional<Status> StopAndWait(const Clock& clock, Duration within, Stop stop
   return result->status;
 }
 
+// Whether this process runs in OrbitMQ's container image, which sets ORBITMQ_IN_CONTAINER.
+bool InContainerImage();
+
 }  // namespace orbitmq::process

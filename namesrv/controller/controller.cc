@@ -310,14 +310,30 @@ const OptionTable<ControllerHost>& ControllerHostTable() {
   // Apache's controller scans for unresponsive brokers at this interval; OrbitMQ's checks continuously.
   static constexpr std::string_view kIgnored[] = {"configStorePath", "scanNotActiveBrokerInterval"};
   static const OptionTable<ControllerHost> table(
-      {TextOption<&ControllerHost::bind_address>("bindAddress", Reload::kNo,
-                                                 "The local IP address on which the controller listens."),
+      {TextOption<&ControllerHost::bind_address>(
+           "bindAddress", Reload::kNo,
+           "The local IP address on which the controller listens. If empty: 0.0.0.0 with authentication, "
+           "required client certificates or allowAnonymous, and otherwise loopback."),
        TextOption<&ControllerHost::home>(
            "rocketmqHome", Reload::kNo,
            "The base directory that contains the controller/ data directory. Defaults to the ROCKETMQ_HOME "
            "environment variable, or else the working directory.")},
       kIgnored);
   return table;
+}
+
+net::Exposure ExposureOf(const ControllerOptions& options, const ControllerHost& host) {
+  net::Exposure server{.access = host.access,
+                       .tls = host.tls,
+                       .bind_address = host.bind_address,
+                       .metrics_host = host.metrics.own_host()};
+  AddPeers(options, server);
+  return server;
+}
+
+Status ResolveBindAddress(const ControllerOptions& options, ControllerHost& host) {
+  if (host.bind_address.empty()) host.bind_address = net::DefaultBindAddress(ExposureOf(options, host));
+  return net::CheckExposure(ExposureOf(options, host));
 }
 
 Result<std::unique_ptr<Controller>> Controller::Start(Env& env, ControllerOptions options,
@@ -330,6 +346,7 @@ Result<std::unique_ptr<Controller>> Controller::Start(Env& env, ControllerOption
   const auto peers = PeersOf(options);
   if (!peers.ok()) return peers.status();
   if (Status s = net::ResolveAccessOptions(env.files(), host.tls, host.access); !s.ok()) return s;
+  if (Status s = ResolveBindAddress(options, host); !s.ok()) return s;
   auto outgoing = net::NewOutgoingTlsContext(host.tls);
   if (!outgoing.ok()) return outgoing.status();
   auto process = std::make_unique<ControllerProcess>(env, options, std::move(host), *peers, *outgoing);

@@ -16,9 +16,9 @@ namespace orbitmq::controller {
 
 // The settings that a controller inherits from its host process, which is mqcontroller or a NameServer.
 struct ControllerHost {
-  std::string bind_address = "0.0.0.0";
-  std::string home;         // rocketmqHome.
-  std::string config_file;  // Where remote option changes are saved; empty = they last only until restart.
+  std::string bind_address;  // Empty until ResolveBindAddress has chosen one.
+  std::string home;          // rocketmqHome.
+  std::string config_file;   // Where remote option changes are saved; empty = they last only until restart.
   net::TlsServerSettings tls;
   net::MetricsSettings metrics = net::MetricsSettings::OnPort(5559);
   LimitOptions limits{};
@@ -30,6 +30,10 @@ struct ControllerHost {
 };
 // The mqcontroller options for bind_address and home.
 const OptionTable<ControllerHost>& ControllerHostTable();
+
+net::Exposure ExposureOf(const ControllerOptions& options, const ControllerHost& host);
+// Fills in an omitted bindAddress, and returns the result of net::CheckExposure.
+Status ResolveBindAddress(const ControllerOptions& options, ControllerHost& host);
 
 // A controller: together with its peers, it elects the master of each replica group and records which
 // replicas are in sync. It has no knowledge of topics or routes.

@@ -122,4 +122,11 @@ std::vector<Endpoint> AddressesOf(const Peers& peers) {
   return addresses;
 }
 
+void AddPeers(const ControllerOptions& options, net::Exposure& server) {
+  const auto peers = PeersOf(options);
+  if (!peers.ok()) return;
+  server.advertised_host = peers->at(options.self_id).host;
+  for (const auto& [name, address] : *peers) server.AddHost("controllerDLegerPeers", address.host);
+}
+
 }  // namespace orbitmq::controller

@@ -8,6 +8,7 @@
 
 #include "common/base/endpoint.h"
 #include "common/config/config.h"
+#include "remoting/access/exposure.h"
 
 namespace orbitmq::controller {
 
@@ -35,5 +36,8 @@ Result<Peers> PeersOf(const ControllerOptions& options);
 // "n0-host:port;n1-host:port", sorted by name.
 std::string PeersText(const Peers& peers);
 std::vector<Endpoint> AddressesOf(const Peers& peers);
+
+// Adds the hosts of all controllers to `server`. Adds nothing if PeersOf fails.
+void AddPeers(const ControllerOptions& options, net::Exposure& server);
 
 }  // namespace orbitmq::controller

@@ -33,6 +33,7 @@ Status Serve(process::FileLogger& log) {
   ControllerHost host;
   if (const char* home = std::getenv("ROCKETMQ_HOME")) host.home = home;
   host.config_file = FLAGS_c;
+  host.access.in_container = process::InContainerImage();
   const OptionBinding tables[] = {
       ControllerOptionTable().Bind(options),        ControllerHostTable().Bind(host),
       net::TlsServerOptionTable().Bind(host.tls),   net::AccessOptionTable().Bind(host.access),
@@ -40,17 +41,20 @@ Status Serve(process::FileLogger& log) {
   const Status read = process::ReadOptions(env->files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, tables, log);
   if (!read.ok()) return read;
   host.overrides = process::ReadOverrides(FLAGS_set, tables);
+  if (Status s = net::CheckAccessOptions(host.tls, host.access); !s.ok()) return s;
+  if (Status s = ResolveBindAddress(options, host); !s.ok()) return s;
   if (FLAGS_p) {
-    if (Status s = net::CheckAccessOptions(host.tls, host.access); !s.ok()) return s;
     std::fputs(RenderProperties(tables).c_str(), stdout);
     return {};
   }
   if (Status raised = process::RaiseDescriptorLimit(log); !raised.ok()) return raised;
-  net::WarnIfOpenToNetwork(log, host.access, host.bind_address);
+  net::WarnIfOpenToNetwork(log, ExposureOf(options, host));
+  const std::string loopback_notice = net::LoopbackNotice(ExposureOf(options, host));
   net::WarnOfExposedSecrets(*env, {host.access, host.tls, host.config_file});
   const auto controller = Controller::Start(*env, std::move(options), std::move(host));
   if (!controller.ok()) return controller.status();
   if (Status agreed = (*controller)->AwaitPeers(); !agreed.ok()) return agreed;
+  std::fputs(loopback_notice.c_str(), stderr);
   // Scripts wait for this line. Its prefix matches Apache's.
   std::printf("The Controller Server boot success. serializeType=JSON, address %s\n",
               (*controller)->local().ToString().c_str());

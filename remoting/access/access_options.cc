@@ -133,7 +133,8 @@ Status ParseAddressLists(AccessOptions& options) {
   }
   std::string_view metrics = options.metrics_allowed_addresses;
   if (IsBlank(metrics)) {
-    if (!options.enforced()) return {};
+    // The metrics port has no TLS, so client certificates do not protect it.
+    if (options.allow_anonymous && !options.enforced()) return {};
     metrics = "127.0.0.0/8,::1";
   }
   auto clients = AddressList::Parse(metrics);
@@ -194,6 +195,10 @@ std::vector<OptionOf<AccessOptions>> UserOptions() {
       BoolOption<&A::authentication_enabled>(
           "authenticationEnabled", Reload::kNo,
           "Whether every request must be signed by a user. Needs clusterKeyFile."),
+      BoolOption<&A::allow_anonymous>(
+          "allowAnonymous", Reload::kNo,
+          "Whether a server without authentication or required client certificates may serve other machines. "
+          "Anyone who can connect then has full access. It does not turn either of them off."),
       BoolOption<&A::authorization_enabled>(
           "authorizationEnabled", Reload::kNo,
           "Whether a user needs an ACL entry for each topic and group. Needs authenticationEnabled."),
@@ -267,8 +272,8 @@ std::vector<OptionOf<AccessOptions>> WithPeerOptions(std::vector<OptionOf<Access
            "users. Needs authenticationEnabled."),
        TextOption<&A::metrics_allowed_addresses>(
            "metricsAllowedAddresses", Reload::kNo,
-           "IP addresses and CIDR ranges that may read the metrics, separated by commas. If empty: loopback "
-           "with authenticationEnabled, otherwise every address.")});
+           "IP addresses and CIDR ranges that may read the metrics, separated by commas. If empty: loopback, "
+           "or every address with allowAnonymous and without authenticationEnabled.")});
   return rows;
 }
 
@@ -303,12 +308,9 @@ RpcServerOptions ClientPortOptions(const AccessOptions& options) {
           .proxy_protocol_senders = options.proxy_protocol_senders};
 }
 
-void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_view bind_address) {
-  if (options.enforced() || IsLoopback(bind_address)) return;
-  log.Warn(
-      "access control is off, so anyone who can reach this server can read and delete all messages; see "
-      "authenticationEnabled",
-      {{"bindAddress", bind_address}});
+bool RequiresClientCertificate(const TlsServerSettings& tls) {
+  return tls.mode == TlsMode::kEnforcing && tls.asks_for_client_certificate() &&
+         tls.client_auth != ClientAuth::kOptional;
 }
 
 std::string RenderAccessMode(const AccessOptions& options) {

@@ -39,6 +39,8 @@ struct AccessOptions {
   bool authentication_enabled = false;
   bool authorization_enabled = false;
   bool dry_run = false;
+  bool allow_anonymous = false;
+  bool in_container = false;  // Detected by main; not an option.
   bool expose_passwords = false;
   bool certificate_authentication = false;
   std::string cluster_key_file{};
@@ -87,8 +89,8 @@ RpcServerOptions ClientPortOptions(const AccessOptions& options);
 // The checks of ResolveAccessOptions that need no file, for a configuration that is not installed yet.
 Status CheckAccessOptions(const TlsServerSettings& tls, AccessOptions options);
 
-// Warns if a server that listens beyond loopback does not enforce access control.
-void WarnIfOpenToNetwork(Logger& log, const AccessOptions& options, std::string_view bind_address);
+// Whether a peer without a trusted certificate cannot connect at all.
+bool RequiresClientCertificate(const TlsServerSettings& tls);
 
 // The lines of a configuration response that tell `mqadmin doctor` whether access control is enforced.
 std::string RenderAccessMode(const AccessOptions& options);

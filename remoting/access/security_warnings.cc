@@ -95,6 +95,8 @@ std::string RenderSecurityWarnings(Env& env, const SecretSources& sources) {
   std::vector<std::string_view> exposed;
   for (const auto& [what, path] : ExposedSecrets(env.files(), sources)) exposed.push_back(what);
   std::string lines = exposed.empty() ? "" : RenderSetting(kExposedSecretsKey, Join(exposed, ", "));
+  if (sources.access.allow_anonymous) lines += RenderSetting(kAllowAnonymousKey, "true");
+  if (RequiresClientCertificate(sources.tls)) lines += RenderSetting(kClientCertificatesKey, "true");
   SecretsReport report{.tls_contexts = sources.access.certificates->ByContext()};
   if (sources.access.cluster_key) report.key_fingerprints = sources.access.cluster_key->Fingerprints();
   lines += RenderSecretsReport(report);

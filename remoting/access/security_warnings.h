@@ -47,6 +47,9 @@ void WarnOfExposedSecrets(Env& env, const SecretSources& sources);
 // Keys of a configuration response that are present only if there is such a weakness.
 inline constexpr std::string_view kExposedSecretsKey = "orbitmqExposedSecrets";  // Names options, not paths.
 inline constexpr std::string_view kPlaintextSuperUserKey = "orbitmqPlaintextSuperUser";
+inline constexpr std::string_view kAllowAnonymousKey = "allowAnonymous";
+// Present if the server is protected even without authentication.
+inline constexpr std::string_view kClientCertificatesKey = "orbitmqRequiresClientCertificates";
 // Returns their lines and the SecretsReport. The access options must have been resolved. Blocks.
 std::string RenderSecurityWarnings(Env& env, const SecretSources& sources);
 

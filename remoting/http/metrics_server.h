@@ -23,6 +23,9 @@ struct MetricsSettings {
   int32_t port = 5557;
   int32_t series_max = 2000;
 
+  // Empty unless the endpoint is on and has an address of its own.
+  std::string_view own_host() const { return exporter == MetricsExporter::kProm ? host : std::string_view(); }
+
   // The default settings with a different port.
   static MetricsSettings OnPort(int32_t port) {
     MetricsSettings settings;

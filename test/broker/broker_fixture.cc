@@ -144,6 +144,7 @@ BrokerOptions BrokerFixture::Options() {
   BrokerOptions options;
   options.broker_name = "b0";
   options.broker_ip1 = kBrokerIp;
+  options.access.allow_anonymous = true;
   options.listen_port = kBrokerPort;
   options.store_path_root_dir = "/data";
   options.mapped_file_size_commit_log = 8 << 20;
@@ -159,6 +160,7 @@ void BrokerFixture::StartProcess() {
 }
 
 Status BrokerFixture::TryStart(BrokerOptions options) {
+  options.access.allow_anonymous = true;  // The test may have replaced the access options.
   auto broker = Broker::Start(*broker_env_, std::move(options));
   if (!broker.ok()) return broker.status();
   broker_ = *std::move(broker);

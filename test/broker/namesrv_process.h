@@ -27,6 +27,7 @@ class NamesrvProcess final {
     options.kv_config_path = "/namesrv/kvConfig.json";
     options.tls.mode = net::TlsMode::kDisabled;
     options.support_acting_master = true;
+    options.access.allow_anonymous = true;
     auto started = namesrv::Namesrv::Start(*env_, std::move(options));
     ASSERT_TRUE(started.ok()) << started.status().ToString();
     server_ = *std::move(started);

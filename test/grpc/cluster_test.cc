@@ -86,6 +86,7 @@ TEST_F(GrpcClusterTest, IsolatedBroker_SendsClientsAway_AndReopensItsPort) {
   namesrv::NamesrvOptions controller;
   controller.kv_config_path = "/namesrv/kvConfig.json";
   controller.tls.mode = net::TlsMode::kDisabled;
+  controller.access.allow_anonymous = true;
   controller.enable_controller = true;
   controller.controller = {"g", "n0-10.0.0.77:9878", "n0", "/controller"};
   auto server = namesrv::Namesrv::Start(controller_env, std::move(controller));

@@ -82,6 +82,7 @@ class NamesrvTest : public testing::Test {
   }
   void StartServer(NamesrvOptions options = {}) {
     options.kv_config_path = "/ns/kvConfig.json";
+    options.access.allow_anonymous = true;
     server_env_ = std::make_unique<sim::SimEnv>(scheduler_, network_, server_host_, log_);
     auto server = Namesrv::Start(*server_env_, std::move(options));
     ASSERT_TRUE(server.ok()) << server.status().ToString();

@@ -134,6 +134,7 @@ Status NamesrvNode::StartProcess(SimEnv& env) {
   options.listen_port = kPort;
   options.kv_config_path = "/namesrv/kvConfig.json";
   options.access = world_.access;
+  options.access.allow_anonymous = !options.access.enforced();
   options.enable_controller = controller_.has_value();
   if (controller_) options.controller = *controller_;
   auto server = namesrv::Namesrv::Start(env, std::move(options));
@@ -143,6 +144,7 @@ Status NamesrvNode::StartProcess(SimEnv& env) {
 }
 
 Status BrokerNode::StartProcess(SimEnv& env) {
+  options_.access.allow_anonymous = !options_.access.enforced();
   auto started = broker::Broker::Start(env, options_);
   if (!started.ok()) return started.status();
   broker_ = *std::move(started);

@@ -37,6 +37,7 @@ class ClusterAccessTest : public BrokerFixture {
   }
   // Starts a NameServer with an embedded controller, and a standalone controller.
   void StartServers(net::AccessOptions access = Enforced()) {
+    access.allow_anonymous = !access.enforced();
     // No broker supplies the users.
     access.recovery_user_json = std::exchange(access.initial_user_json, {});
     namesrv::NamesrvOptions options;

@@ -158,7 +158,7 @@ TEST_F(PlaintextClientsTest, StrangersSuperUsersAndServers_AreDenied) {
 
 TEST_F(PlaintextClientsTest, DryRun_ExcusesOnlyMissingRights) {
   net::AccessOptions access = Listing();
-  access.dry_run = true;
+  access.dry_run = access.allow_anonymous = true;
   StartServers(access);
   ExpectOnlyNormalUsers();
   EXPECT_TRUE(AuditLines("would deny").empty());

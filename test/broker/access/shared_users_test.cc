@@ -34,6 +34,7 @@ class DirectoryNode final : public sim::Node {
  private:
   Status StartProcess(sim::SimEnv& env) override {
     files = &env.files();
+    options.access.allow_anonymous = !options.access.enforced();
     if (options.enable_controller || options.controller.self_id.empty()) {
       namesrv_ = namesrv::Namesrv::Start(env, options).value();
       return {};

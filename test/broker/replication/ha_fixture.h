@@ -34,6 +34,7 @@ inline BrokerOptions OptionsFor(BrokerRole role) {
   options.broker_id = role == BrokerRole::kSlave ? 1 : 0;
   options.broker_ip1 = role == BrokerRole::kSlave ? kSlaveIp : kBrokerIp;
   options.listen_port = kBrokerPort;
+  options.access.allow_anonymous = true;
   options.store_path_root_dir = kRoot;
   options.mapped_file_size_commit_log = 128 * 1024;
   options.max_message_size = 32 * 1024;
@@ -51,7 +52,8 @@ struct Machine {
       : scheduler_(scheduler), network_(network), log_(log), host(std::move(name), std::move(ip), seed, {}) {}
   ~Machine() { Kill(sim::SimEnv::Loss::kProcess); }
 
-  void Start(const BrokerOptions& options) {
+  void Start(BrokerOptions options) {
+    options.access.allow_anonymous = true;  // The test may have replaced the access options.
     env = std::make_unique<sim::SimEnv>(scheduler_, network_, host, log_);
     auto started = Broker::Start(*env, options);
     ASSERT_TRUE(started.ok()) << started.status().ToString();

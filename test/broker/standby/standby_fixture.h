@@ -47,7 +47,8 @@ class StandbyTest : public BrokerFixture {
     options.broker_role = BrokerRole::kSlave;
     return options;
   }
-  void StartSlave(const BrokerOptions& options = Slave()) {
+  void StartSlave(BrokerOptions options = Slave()) {
+    options.access.allow_anonymous = true;  // The test may have replaced the access options.
     slave_env_ = std::make_unique<sim::SimEnv>(scheduler_, network_, slave_host_, log_);
     auto started = Broker::Start(*slave_env_, options);
     ASSERT_TRUE(started.ok()) << started.status().ToString();

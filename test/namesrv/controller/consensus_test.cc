@@ -53,7 +53,9 @@ class ConsensusTest : public testing::TestWithParam<uint64_t> {
     Machine& machine = machines_[n];
     machine.env =
         envs_.emplace_back(std::make_unique<sim::SimEnv>(scheduler_, network_, *machine.host, log_)).get();
-    auto started = Controller::Start(*machine.env, {group, PeersText(peers), machine.host->name, "/c"}, {});
+    ControllerHost host;
+    host.access.allow_anonymous = true;
+    auto started = Controller::Start(*machine.env, {group, PeersText(peers), machine.host->name, "/c"}, host);
     if (!started.ok()) return started.status();
     machine.controller = *std::move(started);
     return {};

@@ -44,9 +44,12 @@ void ExamineExposure(const std::string& where, std::map<std::string, std::string
   if (!config.contains("bindAddress") || net::IsLoopback(config["bindAddress"])) return;
   const std::string listens = StrCat("listens on ", Printable(config["bindAddress"]));
   if (config["authenticationEnabled"] == "false") {
+    if (config.contains(std::string(net::kClientCertificatesKey)) && config["haPlainTextEnable"] != "true")
+      return;
     findings.push_back({Severity::kWarning, where,
                         StrCat(listens, " without access control, so anyone who can connect has full access"),
-                        "turn on access control (mqadmin initSecurity), or set bindAddress=127.0.0.1"});
+                        "turn on access control (mqadmin initSecurity), or keep it on loopback: remove "
+                        "allowAnonymous, bindAddress and the addresses of other machines"});
   } else if (config["accessControlDryRun"] == "true") {
     findings.push_back(
         {Severity::kWarning, where,
