@@ -125,6 +125,9 @@ orbitmq_test(NAME client_limits_test
 orbitmq_test(NAME flush_timeout_test
   SRCS requests/flush_timeout_test.cc
   DEPS broker remoting protocol store common temp_directory)
+orbitmq_script_test(NAME exposure LABEL e2e OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/exposure_test.py" $<TARGET_FILE_DIR:mqbroker>
+  TARGETS mqbroker mqnamesrv mqcontroller mqadmin)
 orbitmq_script_test(NAME mqbroker LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqbroker_test.py" $<TARGET_FILE:mqbroker>
     $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqcontroller> $<TARGET_FILE:mqadmin>

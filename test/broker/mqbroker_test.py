@@ -324,7 +324,8 @@ def notifies_systemd(sandbox, directory):
 @case
 def unreachable_address(sandbox, directory):
     """Advertising loopback to a remote NameServer logs a warning. An invalid address is rejected."""
-    broker = start(sandbox, directory + '/a', '-n', '203.0.113.9:9876')
+    broker = start(sandbox, directory + '/a', '-n', '203.0.113.9:9876',
+                   '--set=bindAddress=127.0.0.1,allowAnonymous=true')
     warned = [line for line in broker.lines if '203.0.113.9:9876' in line and 'set brokerIP1' in line]
     assert warned and ' W ' in warned[0], broker.lines
     assert broker.stop() == 0
@@ -402,7 +403,7 @@ def namesrv_errors(_, directory):
         (['-c', path], 2, path + ':1: not a text file'),
         (['-c', directory + '/none'], 2, 'none'),
         (['--log', directory + '/no/n.log'], 2, 'does not exist; create it'),
-        (['--set', 'bindAddress=203.0.113.7', '--set=listenPort=0'], 1, '203.0.113.7'),
+        (['--set', 'bindAddress=203.0.113.7', '--set=listenPort=0,allowAnonymous=true'], 1, '203.0.113.7'),
     ):
         code, output = run_failing(NAMESRV, *arguments)
         assert code == expected_code and text in output, (arguments, code, output)
@@ -509,7 +510,7 @@ def standalone_bind_address(sandbox, directory):
     assert broker.stop() == 0
     output = output_of(BROKER, '--standalone', '-m').splitlines()
     assert 'bindAddress=127.0.0.1' in output and 'brokerIP1=127.0.0.1' in output, output
-    wildcard = ('-m', '--set=bindAddress=0.0.0.0')
+    wildcard = ('-m', '--set=bindAddress=0.0.0.0,allowAnonymous=true')
     assert output_of(BROKER, '--standalone', *wildcard) == output_of(BROKER, *wildcard)
 
 

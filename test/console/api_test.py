@@ -397,7 +397,7 @@ def open_cluster_is_not_exposed_by_accident(plain, _):
     rejected = plain.sandbox.start(
         BIN / "mqbroker", "--standalone", "--console=0.0.0.0:0", f"--data-dir={plain.sandbox.workdir}/x"
     )
-    assert rejected.wait() == 2 and "--console-allow-anonymous" in "".join(rejected.drain())
+    assert rejected.wait() == 2 and "allowAnonymous=true" in "".join(rejected.drain())
     # The console cannot check a cluster that is down, and must stay closed when it comes up.
     plain.process.signal(signal.SIGSTOP)
     try:

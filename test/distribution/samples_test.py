@@ -5,6 +5,7 @@
 usage: samples_test.py DISTRIBUTION_DIR MQNAMESRV MQBROKER MQCONTROLLER E2E_CLIENT [CASE...]
 """
 
+import re
 import socket
 import sys
 
@@ -130,7 +131,8 @@ def samples_have_no_unknown_key(site):
     """Without --strict, the servers would only warn about an unknown key."""
     for path in (site.home / "conf").rglob("*.*"):
         program = next((name for name in ("namesrv", "controller") if path.name.startswith(name)), "broker")
-        site.run("mq" + program, "-c", path, "--strict", "-p")
+        site.run("mq" + program, "-c", path, "--strict", "-p", "--set=allowAnonymous=true")
+        assert not re.search("(?m)^allowAnonymous", path.read_text()), path
 
 
 @case
@@ -171,7 +173,7 @@ def single_name_server_is_replaced_via_dns(site):
     hosts.write_text("127.0.0.1 namesrv.example.org\n")
     first = name_server("127.0.0.1")
     sandbox.start(*resolving, sandbox.broker_program, "-c", options, "--data-dir", site.workdir / "data",
-                  "--set", "listenPort=0,bindAddress=127.0.0.1,brokerIP1=127.0.0.1").await_boot()
+                  "--set", "listenPort=0,bindAddress=127.0.0.1,allowAnonymous=true").await_boot()
     assert acked(by_name("send", "count=10")) == set(range(10))
     first.kill()
     name_server("127.0.0.2")
@@ -196,7 +198,7 @@ def host_name_stands_for_all_its_addresses(site):
                                f"tls.server.keyPath={keys}/server.key"])
     sandbox.start(*mounting(hosts, "/etc/hosts"), sandbox.broker_program, "-n", f"namesrv.example.org:{port}",
                   "--data-dir", site.workdir / "data", "--set",
-                  "brokerName=a,listenPort=0,bindAddress=127.0.0.1,brokerIP1=127.0.0.1,tls.enable=true,"
+                  "brokerName=a,listenPort=0,bindAddress=127.0.0.1,allowAnonymous=true,tls.enable=true,"
                   f"tls.client.authServer=true,tls.client.trustCertPath={keys}/ca.pem").await_boot()
     for address in addresses:
         sandbox.await_route(f"{address}:{port}", "a")

@@ -18,7 +18,7 @@ sys.path.insert(1, f"{sys.path[0]}/..")
 
 from cluster_load import Load
 from harness import Report, Sandbox, isolate, replicas
-from harness.network import BROKER_PORT, NAMESRV_PORT, Host, make_hub
+from harness.network import ANONYMOUS, BROKER_PORT, NAMESRV_PORT, Host, make_hub
 
 # Shorter than the defaults, so that a master drops an unresponsive slave and times out its sends sooner.
 SHORT_TIMEOUTS = "haHousekeepingInterval=6000,haSendHeartbeatInterval=1000,slaveTimeout=1000"
@@ -43,7 +43,7 @@ class Cluster:
         self.processes = {}
         for number, host in enumerate(self.namesrv_hosts):
             home = f"{sandbox.workdir}/namesrv{number}"
-            process = sandbox.start(*host.inside(sandbox.namesrv_program),
+            process = sandbox.start(*host.inside(sandbox.namesrv_program), ANONYMOUS,
                                     f"--set=listenPort={NAMESRV_PORT},kvConfigPath={home}")
             process.await_namesrv()
         for name in self.hosts:
@@ -54,7 +54,7 @@ class Cluster:
         host = self.hosts[name]
         process = self.sandbox.start(
             *host.inside(self.sandbox.broker_program), "-c", self.files[name],
-            f"--data-dir={self.sandbox.workdir}/{name}", "-n", self.namesrv,
+            f"--data-dir={self.sandbox.workdir}/{name}", "-n", self.namesrv, ANONYMOUS,
             f"--set=listenPort={BROKER_PORT},{SHORT_TIMEOUTS}")
         assert process.await_broker() == f"{host.address}:{BROKER_PORT}", process.lines
         self.processes[name] = process

@@ -58,7 +58,7 @@ from group_faults import FAULTS, bucket_faults, killed
 from harness import TIMEOUT, Report, Sandbox, eventually, isolate, tiering
 from harness.cluster import CONTROLLER_PORT, NAME, Group
 from harness.logs import log_begin, log_end
-from harness.network import NETWORK, execute
+from harness.network import ANONYMOUS, NETWORK, execute
 from harness.s3_server import provide_s3_server
 from user_trial import USER_FAULTS, UserTrial
 
@@ -299,7 +299,7 @@ def controller_with_wrong_peers_exits(trial):
     """A controller that claims to be n2 at an unknown address exits without disturbing the others."""
     group = trial.group
     wrong = group.peers.replace(group.machines[2].controller, f"{NETWORK}.1:{CONTROLLER_PORT}")
-    rogue = trial.sandbox.start(trial.sandbox.namesrv_program,
+    rogue = trial.sandbox.start(trial.sandbox.namesrv_program, ANONYMOUS,
                                 group.namesrv_settings("n2", wrong, f"{trial.sandbox.workdir}/rogue"))
     lines = rogue.drain()
     assert rogue.wait() == EXIT_BAD_CONFIGURATION, lines

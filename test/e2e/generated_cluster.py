@@ -155,8 +155,8 @@ def each_host_gets_only_its_own_secrets(sandbox):
         admin.run(*verify[:-1], "mq.example.com", f"cluster/hosts/{name}.pem")
     admin.run(*verify, "cluster/hosts/mq1.example.com/server.pem")
     # This is also true of a password that the operator writes into an option.
-    admin.edit("all-brokers.conf", "flushDiskType",
-               'innerClientAuthenticationCredentials={"accessKey":"a","secretKey":"hunter2"}\nflushDiskType')
+    admin.edit("all-brokers.conf", "autoCreate",
+               'innerClientAuthenticationCredentials={"accessKey":"a","secretKey":"hunter2"}\nautoCreate')
     admin.init()
     on_hosts = "".join(text for name, text in admin.contents().items() if name.startswith("hosts/"))
     assert not any(secret in on_hosts for secret in ("hunter2", *map(admin.password, ("admin", "recovery"))))
@@ -384,7 +384,7 @@ def lost_cluster_is_restored_from_its_bucket(sandbox):
     admin.init("--host", ",".join(host.address for host in hosts), "--groups", 2, "--prometheus", Hub.address,
                "--bucket", s3.address("mq"))
     admin.variables = {}
-    admin.edit("all-brokers.conf", "flushDiskType", f"{SMALL_FILES}flushDiskType")
+    admin.edit("all-brokers.conf", "autoCreate", f"{SMALL_FILES}autoCreate")
     admin.init()
 
     def back_up(words, host=first, **options):

@@ -305,7 +305,7 @@ def every_server_restarts_and_keeps_its_run_time_changes(cluster):
     cluster.mqadmin("updateNamesrvConfig", "-k", "waitSecondsForService", "-v", 7)
     controllers = ("-a", ";".join(f"{host}:9878" for host in cluster.hosts[:3]))
     cluster.mqadmin("updateControllerConfig", *controllers, "-k", "enableElectUncleanMaster", "-v", "true")
-    cluster.edit("all-brokers.conf", "flushDiskType", "fileReserveTime=100\nflushDiskType")
+    cluster.edit("all-brokers.conf", "autoCreate", "fileReserveTime=100\nautoCreate")
     assert "did you mean fileReservedTime" in cluster.run("sh", "cluster/deploy.sh", *cluster.init(), code=1)
     cluster.edit("all-brokers.conf", "fileReserveTime", "fileReservedTime")
     changed = cluster.init()

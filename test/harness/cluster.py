@@ -20,7 +20,7 @@ import ssl
 from . import replicas, wire
 from .certificates import make_certificates
 from .logs import log_begin
-from .network import BROKER_PORT, NAMESRV_PORT, NETWORK, Host, execute, make_hub
+from .network import ANONYMOUS, BROKER_PORT, NAMESRV_PORT, NETWORK, Host, execute, make_hub
 from .waiting import eventually
 
 NAME = "broker-a"
@@ -110,7 +110,7 @@ class Group:
         self._poll_interval = 0.5 if tls else 0.025  # Each query costs a handshake.
         self.sandbox, self.named, self.broker_settings = sandbox, named, broker_settings
         self.name, self.secured = NAME, secured
-        self._access_arguments = enable_access_control(sandbox.workdir, tls) if secured else []
+        self._access_arguments = enable_access_control(sandbox.workdir, tls) if secured else [ANONYMOUS]
         make_hub()
         self.machines = [Machine(sandbox, index, named) for index in range(3)]
         self._spare_addresses = itertools.cycle(f"{NETWORK}.{number}" for number in range(100, 250))

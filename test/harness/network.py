@@ -11,6 +11,7 @@ from .waiting import until
 NETWORK = "10.77.0"
 BLACKHOLE_MAC = "02:00:00:00:00:01"  # No interface has this MAC address.
 NAMESRV_PORT, BROKER_PORT = 9876, 10911  # Every host has its own ports.
+ANONYMOUS = "--set=allowAnonymous=true"  # Lets a server without access control serve the other hosts.
 INSIDE = "ORBITMQ_TEST_ISOLATED"
 
 

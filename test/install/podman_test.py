@@ -34,6 +34,7 @@ ARCHIVE = WORK / "image.tar"
 IMAGE = read_compose("compose.yaml")["services"]["broker"]["image"].partition(":-")[2].rstrip("}")
 PACKAGES = ("podman", "crun", "netavark", "aardvark-dns", "nftables", "docker-compose", "curl")
 BUILD_SECONDS = 40 * 60
+ANONYMOUS = ("-e", "ORBITMQ_SET_ALLOW_ANONYMOUS=true")
 SECURED = "compose.replicas.yaml:compose.secured.yaml"
 
 
@@ -146,18 +147,19 @@ class Engine:
 @case
 def image_takes_flags_or_a_program(engine):
     once = engine.docker("run", "--rm", "--no-healthcheck")
-    options = engine.run(*once, "-e", "ORBITMQ_SET_BROKER_NAME=mine", IMAGE, "--set", "listenPort=7", "-p")
+    options = engine.run(*once, *ANONYMOUS, "-e", "ORBITMQ_SET_BROKER_NAME=mine", IMAGE, "--set",
+                         "listenPort=7", "-p")
     assert {"listenPort=7", "brokerName=mine", "bindAddress=0.0.0.0"} <= set(options.split()), options
     assert "topicList" in engine.run(*once, IMAGE, "mqadmin", "help")
     expect_failure("no shell", *engine.command(*once, IMAGE, "sh"))
-    expect_failure("--console-allow-anonymous", *engine.command(*once, IMAGE, "--console", "0.0.0.0:8080"))
+    expect_failure(" ".join(ANONYMOUS), *engine.command(*once, IMAGE))
 
 
 @case
 def image_alone_serves_the_host_but_not_its_console(engine):
     ports = [word for port in (9876, 10911, 8080) for word in ("-p", f"127.0.0.1:{port}:{port}")]
     container = engine.run(*engine.docker("run", "-d", *ports, "-e", "ORBITMQ_SET_BROKER_IP1=127.0.0.1",
-                                          IMAGE)).strip()
+                                          *ANONYMOUS, IMAGE)).strip()
     try:
         eventually(lambda: engine.run(*engine.docker("healthcheck", "run", container)), interval=0.5)
         client = Client(engine.on_host("-n", "127.0.0.1:9876"))
@@ -187,6 +189,15 @@ def one_broker_serves_the_host_a_container_and_the_browser(engine):
         client.check_nothing_lost()
         run(*engine.in_service("broker", "topicStatus", "-t", "orders"))
         assert "orders" in engine.curl("localhost:18080/api/v1/topics/orders")
+
+
+@case
+def open_broker_is_published_beyond_loopback_only_on_request(engine):
+    host = engine.host.address
+    engine.variables = {"COMPOSE_FILE": "compose.yaml", "ORBITMQ_HOST": host}
+    expect_failure("allowAnonymous=true", *engine.command("docker-compose", "run", "--rm", "-T", "broker"))
+    with engine.project("compose.yaml", ORBITMQ_HOST=host, ORBITMQ_SET_ALLOW_ANONYMOUS="true"):
+        Client([BUILD / "bin/mqadmin", "-n", f"{host}:9876"]).send()
 
 
 @case

@@ -361,6 +361,15 @@ def both_dockerfiles_describe_the_same_image(_):
 
 
 @case
+def image_without_access_control_shows_the_variable_to_add(fixture):
+    image = fixture.image
+    enter, _ = fixture.network.attach()
+    for program in ((), ("mqnamesrv",)):
+        expect_failure("-e ORBITMQ_SET_ALLOW_ANONYMOUS=true", *enter, *image.buildah, "run", "--isolation",
+                       "chroot", image.container, "--", *image.config["Entrypoint"], *program)
+
+
+@case
 def image_serves_on_a_mapped_port(fixture):
     image = fixture.image
     assert image.config["User"] == "10001:10001" and not list(image.root.glob("**/bin/*sh"))
@@ -369,8 +378,8 @@ def image_serves_on_a_mapped_port(fixture):
     server = subprocess.Popen(
         [*enter, "unshare", "--pid", "--fork", "--kill-child", "--mount-proc", *image.buildah, "run",
          "--isolation", "chroot", "--env", f"ORBITMQ_SET_BROKER_IP1={HOST}", "--env",
-         "ORBITMQ_SET_ADVERTISED_PORT=30911", image.container, "--", *image.config["Entrypoint"],
-         "--namesrv-port", "9877"],
+         "ORBITMQ_SET_ADVERTISED_PORT=30911", "--env", "ORBITMQ_SET_ALLOW_ANONYMOUS=true", image.container,
+         "--", *image.config["Entrypoint"], "--namesrv-port", "9877"],
         stdin=subprocess.DEVNULL)
     ports = [PublishedPort((HOST, 30876), (address, 9877)), PublishedPort((HOST, 30911), (address, 10911))]
     try:

@@ -17,7 +17,7 @@ import sys
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from harness import Sandbox, case, check, isolate, run_cases, servers, until
-from harness.network import Host, make_hub
+from harness.network import ANONYMOUS, Host, make_hub
 from interop import peers
 from interop.suite_migration import intact_keys
 
@@ -217,7 +217,7 @@ def master_slave_pair_is_swapped_under_its_old_nameserver(site):
         users = site.mqadmin("listUser", "-b", f"{host.address}:10911")
         assert "shopping" in users and "departed" not in users, users
     namesrv.stop()
-    site.launch(site.namesrv_host, BUILD / "bin/mqnamesrv").await_boot()
+    site.launch(site.namesrv_host, BUILD / "bin/mqnamesrv", ANONYMOUS).await_boot()
     site.await_listing(r"(?s)broker-a +0.*broker-a +\d")
     application.await_progress()
     site.mqadmin("doctor")
@@ -313,7 +313,7 @@ def mqadmin_operates_497_and_imports_its_export(site):
     site.call(*site.apache("tools.command.MQAdminStartup"), "exportMetadata", "-n", site.namesrv_address,
               "-c", "Shop", "-f", "export")
     host = Host(site, 31)
-    site.launch(host, BUILD / "bin/mqbroker", "--standalone", "--console=off",
+    site.launch(host, BUILD / "bin/mqbroker", "--standalone", "--console=off", ANONYMOUS,
                 f"--set=bindAddress={host.address}").await_boot()
     site.connection = ["-n", f"{host.address}:9876"]
     report = site.json("importMetadata", "-c", "DefaultCluster", "-f", "export/metadata.json")

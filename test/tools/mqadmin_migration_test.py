@@ -160,7 +160,7 @@ def joining_groups_serve_the_existing_clients(fixture):
     broker = options("orbit-a.conf")
     assert broker["namesrvAddr"].endswith(";" + fixture.namesrv) and "enableDLegerCommitLog" not in broker
     wanted = {"messageDelayLevel": "1s 9s", "autoCreateTopicEnable": "true", "authenticationEnabled": "false",
-              "tls.server.mode": "permissive"}
+              "allowAnonymous": "true", "tls.server.mode": "permissive"}
     assert wanted.items() <= broker.items() and "newClusterBrokers" not in options("namesrv.conf"), broker
     assert "broker-b" in fixture.run("clusterList", "--context", "secure").stdout
     shared = fixture.workdir / "joined/server.conf"

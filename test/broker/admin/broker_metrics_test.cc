@@ -199,6 +199,19 @@ TEST_F(BrokerMetricsTest, Readiness_WithoutNameServer_GivesUnlistedAddressesOnly
   EXPECT_TRUE(Probe("/metrics").starts_with("403 Forbidden: add "));
 }
 
+// The metrics port has no TLS.
+TEST_F(BrokerMetricsTest, Metrics_OnlyClientCertificatesRequired_AreForLoopback) {
+  StartProcess();
+  net::TlsServerSettings tls;
+  tls.mode = net::TlsMode::kEnforcing;
+  tls.need_client_certificate = true;
+  net::AccessOptions access;
+  ASSERT_TRUE(net::ResolveAccessOptions(broker_env_->files(), tls, access).ok());
+  ASSERT_TRUE(access.metrics_clients.has_value());
+  EXPECT_TRUE(access.metrics_clients->Contains(Endpoint{"127.0.0.1", 1}));
+  EXPECT_FALSE(access.metrics_clients->Contains(Endpoint{"10.0.0.9", 1}));
+}
+
 TEST_F(BrokerMetricsTest, Readiness_LaggingSlaveAndStoppingMaster_AreNotReady) {
   constexpr char kLaggingIp[] = "10.0.0.3";
   NamesrvProcess namesrv(scheduler_, network_, log_, "10.0.1.1");

@@ -96,5 +96,18 @@ TEST(AdvertisedAddressWarning, ReachableAddress_DoesNotWarn) {
   }
 }
 
+TEST(ResolveAddresses, OmittedBrokerIp_FollowsASpecificBindAddress) {
+  const auto advertised = [](const char* bind_address) {
+    BrokerOptions options;
+    options.bind_address = bind_address;
+    ResolveAddresses({.host_name = "here", .ip = "10.1.2.3"}, options);
+    EXPECT_EQ(options.broker_ip2, options.broker_ip1);
+    return options.broker_ip1;
+  };
+  for (const char* host : {"127.0.0.1", "::1", "10.9.9.9"}) EXPECT_EQ(advertised(host), host);
+  for (const char* host : {"", "localhost"}) EXPECT_EQ(advertised(host), "127.0.0.1");
+  for (const char* host : {"0.0.0.0", "::"}) EXPECT_EQ(advertised(host), "10.1.2.3");
+}
+
 }  // namespace
 }  // namespace orbitmq::broker

@@ -72,6 +72,17 @@ TEST(Doctor, OpenServerBeyondLoopback_IsAWarning) {
                    "logs what it would deny\n"));
 }
 
+TEST(Doctor, RequiredClientCertificates_ProtectAServerUnlessItReplicatesInPlainText) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  Configure(snapshot, "bindAddress", "0.0.0.0", "0.0.0.0");
+  Configure(snapshot, "authenticationEnabled", "false", "false");
+  Configure(snapshot, "orbitmqRequiresClientCertificates", "true", "true");
+  Configure(snapshot, "haPlainTextEnable", "false", "true");
+  EXPECT_EQ(FindingsText(snapshot),
+            "W a 10.0.0.2:10911: listens on 0.0.0.0 without access control, so anyone who can connect has "
+            "full access\n");
+}
+
 TEST(Doctor, PlaintextClients_AreOneHintPerList) {
   ClusterSnapshot snapshot = HealthyCluster();
   Configure(snapshot, "plaintextClientAddresses", "10.0.5.0/24", "10.0.6.1");
