@@ -119,8 +119,6 @@ Result<std::string> Configuration(std::map<std::string, std::string> settings) {
   settings.emplace("brokerName", "test-broker");
   settings.emplace("grpcServerPort", "0");
   settings.emplace("mappedFileSizeCommitLog", "67108864");
-  settings.emplace("diskMaxUsedSpaceRatio", "95");
-  settings.emplace("diskSpaceCleanForciblyRatio", "100");
   settings.emplace("diskSpaceWarningLevelRatio", "100");
   std::string text;
   for (const auto& [name, value] : settings) {

@@ -206,20 +206,13 @@ role_of() {
 # command_of MEMBER: sets `words` to its command line.
 command_of() {
   local home=$dir/$1 at broker grpc
-  at="listenPort=$(member_file "$1" port),bindAddress=$HOST"
+  at="listenPort=$(member_file "$1" port),bindAddress=$HOST,metricsPromExporterHost=$HOST"
   # Override settings that files written for separate machines may share: log directory, HA port and master.
   broker="$at,brokerIP1=$HOST,brokerIP2=$HOST,storePathCommitLog=,haListenPort=0,haMasterAddress="
   grpc=$(grpc_address "$1")
   grpc=${grpc##*:}
-  broker+=",advertisedPort=0,haAdvertisedPort=0,grpcServerPort=${grpc:-0}"
-  ! exports_metrics "$1" ||
-    broker+=",metricsPromExporterHost=$HOST,metricsPromExporterPort=$(member_file "$1" metrics-port)"
-  # The members share this machine's disk with other programs, as a standalone broker does.
-  [ -n "$(option_of "$home/broker.conf" 'disk[A-Za-z]*Ratio[A-Za-z]*')" ] ||
-    broker+=",diskRatioBaseBytes=$((20 << 30))"
-  [ -n "$(option_of "$home/broker.conf" cleanFileForciblyEnable)" ] ||
-    [ -n "$(option_of "$home/broker.conf" diskSpaceCleanForciblyRatio)" ] ||
-    broker+=",cleanFileForciblyEnable=false"
+  broker+=",advertisedPort=0,haAdvertisedPort=0,externalAddress=,grpcServerPort=${grpc:-0}"
+  ! exports_metrics "$1" || broker+=",metricsPromExporterPort=$(member_file "$1" metrics-port)"
   if runs_controller "$1"; then
     at+=",controllerDLegerPeers=$(controller_peers),controllerStorePath=$home/controller"
   elif is_replica "$1" && [ "${#controllers[@]}" -gt 0 ]; then

@@ -9,7 +9,9 @@ COPY --chown=10001:10001 state/ /var/lib/
 COPY --chown=10001:10001 state/ /etc/
 
 # Every kind of server has its metrics and probes on the same port, so that one health check fits all.
+# ORBITMQ_IN_CONTAINER makes 0.0.0.0 the default of bindAddress, because published ports miss loopback.
 ENV PATH=/usr/bin \
+    ORBITMQ_IN_CONTAINER=1 \
     ORBITMQ_SET_METRICS_EXPORTER_TYPE=PROM \
     ORBITMQ_SET_METRICS_PROM_EXPORTER_PORT=5557
 # The id is numeric so that Kubernetes can verify runAsNonRoot.

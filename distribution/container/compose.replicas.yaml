@@ -1,7 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three brokers with automatic failover, and three NameServers with embedded controllers.
-#   ORBITMQ_HOST   optional: an IP address of this machine, to serve other machines instead of only this one
+#   ORBITMQ_HOST   optional: an IP address of this machine, to serve other machines instead of only this one;
+#                  this also needs compose.secured.yaml, or ORBITMQ_SET_ALLOW_ANONYMOUS=true
 name: orbitmq-replicas
+
+# Anonymous clients are allowed while the ports are published on loopback. With ORBITMQ_HOST, a second setting
+# overrides that.
+x-anonymous: &anonymous
+  --set=allowAnonymous=true${ORBITMQ_HOST:+,allowAnonymous=${ORBITMQ_SET_ALLOW_ANONYMOUS:-false}}
 
 x-server: &server
   image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
@@ -31,7 +37,7 @@ x-broker-environment: &broker-environment
 services:
   namesrv-0:
     <<: *server
-    command: [mqnamesrv]
+    command: [mqnamesrv, *anonymous]
     environment:
       <<: *namesrv-environment
       ORBITMQ_SET_CONTROLLER_DLEGER_SELF_ID: n0
@@ -40,7 +46,7 @@ services:
 
   namesrv-1:
     <<: *server
-    command: [mqnamesrv]
+    command: [mqnamesrv, *anonymous]
     environment:
       <<: *namesrv-environment
       ORBITMQ_SET_CONTROLLER_DLEGER_SELF_ID: n1
@@ -49,7 +55,7 @@ services:
 
   namesrv-2:
     <<: *server
-    command: [mqnamesrv]
+    command: [mqnamesrv, *anonymous]
     environment:
       <<: *namesrv-environment
       ORBITMQ_SET_CONTROLLER_DLEGER_SELF_ID: n2
@@ -59,7 +65,7 @@ services:
   # Replication stays on the Compose network, so its port is not published.
   broker-0:
     <<: *server
-    command: [mqbroker]
+    command: [mqbroker, *anonymous]
     depends_on: [namesrv-0, namesrv-1, namesrv-2]
     environment:
       <<: *broker-environment
@@ -70,7 +76,7 @@ services:
 
   broker-1:
     <<: *server
-    command: [mqbroker]
+    command: [mqbroker, *anonymous]
     depends_on: [namesrv-0, namesrv-1, namesrv-2]
     environment:
       <<: *broker-environment
@@ -81,7 +87,7 @@ services:
 
   broker-2:
     <<: *server
-    command: [mqbroker]
+    command: [mqbroker, *anonymous]
     depends_on: [namesrv-0, namesrv-1, namesrv-2]
     environment:
       <<: *broker-environment

@@ -25,8 +25,6 @@ x-broker: &broker
   command: [mqbroker, -c, /etc/orbitmq/server.conf]
   environment:
     <<: *environment
-    ORBITMQ_SET_FLUSH_DISK_TYPE: SYNC_FLUSH
-    ORBITMQ_SET_CLEAN_FILE_FORCIBLY_ENABLE: "false"
     ORBITMQ_SET_AUTO_CREATE_TOPIC_ENABLE: "false"
 
 x-tool: &tool

@@ -4,15 +4,22 @@
 #   Containers of this project   broker:9876, or broker:8081 for gRPC
 #   The console                  http://127.0.0.1:8080
 # These variables are optional:
-#   ORBITMQ_HOST                 an IP address of this machine, to serve other machines instead
+#   ORBITMQ_HOST                 an IP address of this machine, to serve other machines instead; the broker
+#                                has no access control, so this also needs ORBITMQ_SET_ALLOW_ANONYMOUS=true
 #   ORBITMQ_BROKER_PORT, ORBITMQ_GRPC_PORT, ORBITMQ_CONSOLE_PORT   other published ports
 name: orbitmq
+
+# Anonymous clients are allowed while the ports are published on loopback. With ORBITMQ_HOST, a second setting
+# overrides that.
+x-anonymous: &anonymous
+  --set=allowAnonymous=true${ORBITMQ_HOST:+,allowAnonymous=${ORBITMQ_SET_ALLOW_ANONYMOUS:-false}}
 
 services:
   broker:
     image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
     # The NameServer gives out externalAddress on port 19876, and the container's own address on 9876.
-    command: [--namesrv-external-port, "19876", --console, "0.0.0.0:8080", --console-allow-anonymous]
+    command: [*anonymous, --namesrv-external-port, "19876", --console, "0.0.0.0:8080",
+              --console-allow-anonymous]
     environment:
       NAMESRV_ADDR: 127.0.0.1:9876  # For mqadmin in this container.
       ORBITMQ_SET_EXTERNAL_ADDRESS: ${ORBITMQ_HOST:-127.0.0.1}:${ORBITMQ_BROKER_PORT:-10911}

@@ -15,9 +15,8 @@ int main(int argc, char** argv) {
   char standalone[] = "--standalone";
   if (command.empty() || command.front()[0] == '-') {
     command.insert(command.begin(), {broker, standalone});
-    // Variables, unlike flags, leave the user both ways to override them. The default name would be the host
+    // A variable, unlike a flag, leaves the user both ways to override it. The default name would be the host
     // name, which changes when a container is recreated.
-    setenv("ORBITMQ_SET_BIND_ADDRESS", "0.0.0.0", 0);
     setenv("ORBITMQ_SET_BROKER_NAME", "broker-a", 0);
   }
   command.push_back(nullptr);

@@ -51,7 +51,7 @@ bool IsSecured(const Exposure& server) {
 }
 
 std::string DefaultBindAddress(const Exposure& server) {
-  // No published port leads to a container's loopback address, so a refusal is more useful there.
+  // No published port leads to a container's loopback address, so an error is more useful there.
   if (server.access.in_container) return "0.0.0.0";
   if (MayServeNetwork(server) && (!server.prefers_loopback || FindRemoteHost(server) != nullptr))
     return "0.0.0.0";

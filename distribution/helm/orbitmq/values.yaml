@@ -29,9 +29,7 @@ broker:
   replicas: 3
   # Lines of the configuration file. A change restarts the pods one at a time.
   options:
-    flushDiskType: SYNC_FLUSH
     minInSyncReplicas: 2
-    cleanFileForciblyEnable: false
     autoCreateTopicEnable: false
     # With a bucket, tieredStoreFileReservedTime defaults to 720 hours.
     # If you may return to Apache's broker, set this before the installation.

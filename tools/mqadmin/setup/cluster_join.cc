@@ -108,8 +108,9 @@ Status AdoptJoinedOptions(SecurityDirectory& directory, const ClusterLayout& lay
   std::vector<ConfigEntry> shared_changes = {{"tls.server.mode", "permissive", ""}};
   if (joined.admin.access_key.empty()) {
     // The existing clients and tools have no credentials.
-    shared_changes.insert(shared_changes.end(),
-                          {{"authenticationEnabled", "false", ""}, {"authorizationEnabled", "false", ""}});
+    shared_changes.insert(shared_changes.end(), {{"authenticationEnabled", "false", ""},
+                                                 {"authorizationEnabled", "false", ""},
+                                                 {"allowAnonymous", "true", ""}});
   } else {
     const auto admin = AccountValue(directory, net::kInnerCredentialsOption, joined.admin);
     if (!admin.ok()) return admin.status();
