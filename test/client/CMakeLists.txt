@@ -111,5 +111,5 @@ endforeach()
 orbitmq_script_test(NAME c_api LABEL unit PARALLEL TARGETS c_api_cases cpp_api_cases mqbroker mqnamesrv
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/c/c_api_test.py" "${PROJECT_BINARY_DIR}"
     "${CMAKE_C_COMPILER}")
-orbitmq_test(NAME c_api_files_test SRCS c/apache_offsets_test.cc c/burst_limiter_test.cc c/log_file_test.cc
-  DEPS temp_directory c_api)
+orbitmq_test(NAME c_api_files_test SRCS c/apache_offsets_test.cc c/burst_limiter_test.cc
+  c/client_settings_test.cc c/log_file_test.cc DEPS temp_directory c_api)

@@ -206,7 +206,8 @@ def make_certificate(workdir, name):
 def tls_settings(workdir, mode):
     """Returns the TLS settings for a broker or NameServer."""
     return [f"tls.server.mode={mode}", f"tls.server.certPath={workdir}/server.pem",
-            f"tls.server.keyPath={workdir}/server.key", "tls.test.mode.enable=false"]
+            f"tls.server.keyPath={workdir}/server.key", "tls.test.mode.enable=false",
+            f"tls.client.trustCertPath={workdir}/server.pem"]
 
 
 @case

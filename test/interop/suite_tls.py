@@ -66,6 +66,7 @@ class Tls:
             broker['tls.client.authServer'] = 'true'
             broker['tls.client.trustCertPath'] = self.ca
         if context.kind == 'ours':
+            broker['tls.client.trustCertPath'] = self.ca  # An enforcing broker verifies its NameServer.
             return servers.Servers(
                 'ours', context.build, context.peer_directory, work, conf=broker, namesrv_conf=namesrv
             )

@@ -90,9 +90,8 @@ def tls_settings(work):
     directory = os.path.join(work, 'certificates')
     make_certificates(directory)
     for name, trusted in (('trusting', 'ca.pem'), ('distrusting', 'other.pem')):
-        servers.write_properties(
-            os.path.join(work, name + '.properties'),
-            {'tls.client.authServer': 'true', 'tls.client.trustCertPath': os.path.join(directory, trusted)})
+        servers.write_properties(os.path.join(work, name + '.properties'),
+                                 {'tls.client.trustCertPath': os.path.join(directory, trusted)})
     return {'tls.test.mode.enable': 'false',
             'tls.server.certPath': os.path.join(directory, 'server.pem'),
             'tls.server.keyPath': os.path.join(directory, 'server.key')}
