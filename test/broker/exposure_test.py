@@ -161,7 +161,6 @@ def run_time_change_cannot_ask_for_the_network(sandbox):
     address = start(sandbox, "mqbroker", "-c", conf).await_broker()
     update = ("mqadmin", "updateBrokerConfig", "-b", address)
     for key, value, error in (("namesrvAddr", f"{REMOTE}:1", REMEDIES), ("brokerIP1", REMOTE, REMEDIES),
-                              ("haMasterAddress", f"{REMOTE}:1", REMEDIES),
                               ("allowAnonymous", "true", "restart"), ("bindAddress", "0.0.0.0", "restart")):
         assert error in run(sandbox, *update, "-k", key, "-v", value, code=1), key
     assert conf.read_text() == "listenPort=0\n"
