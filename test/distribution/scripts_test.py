@@ -370,10 +370,11 @@ def brokers_get_distinct_metrics_ports(site):
 
 @case
 def name_servers_log_to_files(site):
-    """A NameServer prints only its boot line or its startup error; everything else goes to the log file."""
+    """A NameServer prints only its startup lines or its startup error; everything else goes to the log file."""
     status = site.cluster("start", "2m-noslave", "namesrv-1")
     home = pathlib.Path(status["dir"]) / "namesrv-1"
-    assert len((home / "out").read_text().splitlines()) == 1, (home / "out").read_text()
+    printed = (home / "out").read_text().splitlines()
+    assert len(printed) == 2 and printed[0].startswith("Only this machine can connect"), printed
     assert (home / "log").stat().st_size > 0
     site.cluster("stop", "2m-noslave", "namesrv-1")
     (home / "kvConfig.json").write_text("{")
