@@ -370,7 +370,7 @@ def brokers_get_distinct_metrics_ports(site):
 
 @case
 def name_servers_log_to_files(site):
-    """A NameServer prints only its startup lines or its startup error; everything else goes to the log file."""
+    """A NameServer prints only its startup lines or its startup error; the rest goes to the log file."""
     status = site.cluster("start", "2m-noslave", "namesrv-1")
     home = pathlib.Path(status["dir"]) / "namesrv-1"
     printed = (home / "out").read_text().splitlines()
