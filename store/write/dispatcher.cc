@@ -132,7 +132,8 @@ Progress Dispatcher::Step() {
   // visible.
   const LogOffset visible = deps_.commit_log.visible();
   if (from >= visible) return RunMaintenance(Progress::kIdle);
-  auto to = DispatchRange(from, std::min(visible, NextTaskOffset()));
+  const LogOffset limit = std::min(visible, NextTaskOffset());
+  auto to = DispatchRange(from, limit);
   if (!to.ok()) {
     Stall(to.status());
     return Progress::kIdle;
@@ -141,8 +142,9 @@ Progress Dispatcher::Step() {
   const bool ran = stalled_ || RunDueTasks();
   deps_.on_progress();
   if (!ran) return Progress::kIdle;
-  return RunMaintenance(deps_.commit_log.dispatched() < deps_.commit_log.visible() ? Progress::kMore
-                                                                                   : Progress::kIdle);
+  // The rest of a partly visible record signals its arrival.
+  const LogOffset awaited = *to == from && limit == visible ? visible : deps_.commit_log.dispatched();
+  return RunMaintenance(awaited < deps_.commit_log.visible() ? Progress::kMore : Progress::kIdle);
 }
 
 Progress Dispatcher::RunMaintenance(Progress dispatched) {
@@ -166,6 +168,16 @@ Progress Dispatcher::RunMaintenance(Progress dispatched) {
   }
   if (deps_.queues.has_files_to_discard()) return Progress::kMore;
   return write_out_due_ || !deps_.queues.stale_units_cleared() ? Progress::kMore : dispatched;
+}
+
+// A slave can acknowledge part of a record: Apache's when the record spans chunks, and any while it compares
+// its log with the master's.
+bool Dispatcher::IsOnlyPartlyVisible(LogOffset at, LogOffset limit, SegmentFile& segment) const {
+  const LogOffset written = std::min(segment.end(), deps_.commit_log.appended());
+  if (limit >= std::min(written, NextTaskOffset())) return false;
+  const auto head = segment.Pin(at, kRecordPeekBytes);
+  const auto peek = head.ok() ? PeekRecord(head->view()) : head.status();
+  return peek.ok() && at + peek->total_bytes > limit && at + peek->total_bytes <= written;
 }
 
 Result<LogOffset> Dispatcher::DispatchRange(LogOffset at, LogOffset limit) {
@@ -196,6 +208,8 @@ Result<LogOffset> Dispatcher::DispatchRange(LogOffset at, LogOffset limit) {
         return s;
       }
       at += record->total_bytes;
+    } else if (IsOnlyPartlyVisible(at, limit, *segment)) {
+      break;
     } else {
       // Skipping it would leave a hole in its queue, which consumers would pass.
       return Status(StatusCode::kCorrupt, StrCat("the record at log offset ", at.value,

@@ -86,6 +86,7 @@ class Dispatcher final {
   Progress RunMaintenance(Progress dispatched);
   // Dispatches records of one segment from `at`; returns where it stopped.
   Result<LogOffset> DispatchRange(LogOffset at, LogOffset limit);
+  bool IsOnlyPartlyVisible(LogOffset at, LogOffset limit, SegmentFile& segment) const;
   Status DispatchOne(const MessageView& record);
   void ArmTimer();
   // Runs the RunAt tasks whose offset has been reached. Returns false, and stalls, if one fails.
