@@ -144,6 +144,7 @@ orbitmq_module(NAME broker
     replication/log_comparison.cc
     replication/offset_handshake.cc
     replication/replica_session.cc
+    replication/second_copy.cc
     replication/record_assembler.cc
     requests/assignment_handler.cc
     requests/client_handler.cc

@@ -29,6 +29,7 @@
 #include "broker/metadata/saves.h"
 #include "broker/monitoring.h"
 #include "broker/replication/ha_service.h"
+#include "broker/replication/second_copy.h"
 #include "broker/request_dispatcher.h"
 #include "broker/stats/deleted_unread_counter.h"
 #include "common/base/strings.h"
@@ -401,8 +402,11 @@ Status BrokerProcess::StartReplication() {
       then(ToResult(ClampProgressToLog(*tables_.offsets, *tables_.services, *store_).status()));
     });
   };
+  auto on_second_copy = [this] {
+    executors_.admin->Post([this] { SetSecondCopy({env_, options_, *store_}, SecondCopy::kKnownToBroker); });
+  };
   ha_ = std::make_unique<HaService>(HaService::Dependencies{env_, options_, *store_, *tables_.format_level,
-                                                            clamp_progress, *std::move(tls),
+                                                            clamp_progress, on_second_copy, *std::move(tls),
                                                             election_files_.get()});
   int32_t port = options->ha_listen_port;
   if (port == 0 && options->listen_port != 0) port = options->listen_port + 1;
@@ -577,6 +581,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 
 Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
                                               std::vector<ConfigEntry> overrides) {
+  options.second_copy = LoadSecondCopy(env.files(), options);
   const auto level = PrepareFormatLevel(env, options);
   if (!level.ok()) return level.status();
   const Status restored =

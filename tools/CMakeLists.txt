@@ -44,6 +44,7 @@ orbitmq_module(NAME admin COLD
     admin/actions/group_change.cc
     admin/actions/import_metadata.cc
     admin/actions/master_balance.cc
+    admin/actions/master_switch.cc
     admin/actions/move_timers.cc
     admin/actions/offset_reset.cc
     admin/actions/order_conf.cc
@@ -71,7 +72,6 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/group_diagnosis.cc
     admin/diagnose/group_report.cc
     admin/diagnose/limit_findings.cc
-    admin/diagnose/master_switch.cc
     admin/diagnose/replica_findings.cc
     admin/diagnose/retention_findings.cc
     admin/diagnose/secret_findings.cc
@@ -79,6 +79,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/stop_check.cc
     admin/diagnose/stop_rules.cc
     admin/diagnose/timer_findings.cc
+    admin/diagnose/unsafe_settings.cc
     admin/diagnose/unsaved_settings.cc
     admin/query/cluster/archive_report.cc
     admin/query/cluster/broker_details.cc

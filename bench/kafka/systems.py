@@ -28,7 +28,7 @@ BROKER_JVM = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', '-X
               '-XX:InitiatingHeapOccupancyPercent=35', '-XX:+ExplicitGCInvokesConcurrent']
 # The client is faster with the throughput collector than with those options or the JVM's defaults.
 CLIENT_JVM = ['-Xms2g', '-Xmx2g', '-XX:+UseParallelGC']
-FLUSH_MS, NEVER_MS = 500, 2**63 - 1  # The default flush intervals of OrbitMQ and Kafka.
+FLUSH_MS, NEVER_MS = 500, 2**63 - 1  # OrbitMQ's interval with ASYNC_FLUSH, and Kafka's default.
 SUSPENSION_MS = 3_600_000  # For timeouts that must outlast one.
 FEW_QUEUES, MANY_QUEUES = 8, 2000
 QUEUE_ROOTS = {'SimpleCQ': 'consumequeue', 'BatchCQ': 'batchconsumequeue'}
@@ -205,7 +205,7 @@ def topic_command(queues):
 
 @contextlib.contextmanager
 def single_broker(build, parent, queues, queue_type):
-    """Yields a Target on a new OrbitMQ broker with default options."""
+    """Yields a Target on a new OrbitMQ broker with ASYNC_FLUSH."""
     with tempfile.TemporaryDirectory(dir=parent) as work, contextlib.ExitStack() as stack:
         broker, _, namesrv = stack.enter_context(measure.standalone(build, f'{work}/store'))
         stack.callback(broker.kill)  # A graceful shutdown would sync files that are about to be deleted.

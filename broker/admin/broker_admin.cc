@@ -8,6 +8,7 @@
 #include "broker/admin/ha_admin.h"
 #include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
+#include "broker/replication/second_copy.h"
 #include "common/base/limits.h"
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
@@ -15,6 +16,7 @@
 #include "remoting/access/security_warnings.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/broker_inspection.h"
+#include "remoting/protocol/bodies/cluster/unsaved_config.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "remoting/protocol/json/json.h"
 #include "remoting/rpc/limits_reply.h"
@@ -55,6 +57,8 @@ bool Contains(const std::vector<std::string>& keys, std::string_view key) {
 }
 
 bool SetsRole(const ConfigEntry& entry) { return entry.key == "brokerRole" || entry.key == "brokerId"; }
+
+bool RemovesLastSlave(const ConfigEntry& entry) { return entry.key == "totalReplicas" && entry.value == "1"; }
 
 // Whether the log identified by discardedLogEnd has been discarded: this slave's own log or, on a master,
 // that of a slave that is now replicating.
@@ -126,7 +130,7 @@ ConfigReport BrokerAdmin::ApplyUpdate(const net::ServerRequest& request, std::ve
   if (!options.readvertised_address.empty() && options.broker_role == BrokerRole::kSlave && moved->empty())
     return error("brokerRole: brokerIP1 or listenPort has changed, so restart the broker with the new role");
   if (moved->empty()) return report;
-  if (options.enable_controller_mode || options.broker_role != BrokerRole::kAsyncMaster ||
+  if (ExpectsSlaves(options) || InSyncReplicas(options) > 1 || options.broker_role == BrokerRole::kSlave ||
       deps_.role_view.state() == RoleView::State::kSlave || options.total_replicas > 1 ||
       !deps_.ha.status().replicas.empty()) {
     return error(
@@ -176,7 +180,7 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
     if (shared_retention_raises_.load() == retention_raises_) shared_options_ = before;
     deps_.retention.Change(shared);
   }
-  if (!report.changed.empty() || options.min_in_sync_explicit != before->min_in_sync_explicit) {
+  if (!report.changed.empty() || options.written != before->written) {
     deps_.store.replication().SetAckPolicy(ToAckPolicy(options));
     deps_.store.SetRetentionRules(*std::move(retention_rules));
     deps_.limits.Reload(options.limits);
@@ -188,6 +192,8 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
     if (Contains(report.changed, "brokerPermission")) deps_.topics.RaiseVersion();
     if (deps_.on_reload) deps_.on_reload();
   }
+  if (std::ranges::any_of(local, RemovesLastSlave))
+    ForgetSecondCopy({deps_.env, deps_.options, deps_.store}, deps_.ha.status(), role.remark);
   if (role_changes) return ChangeRole(std::move(request), std::move(role), report.warning_reason);
   if (shared.empty()) return ReplyOk(request, std::move(role.remark), report.warning_reason);
   ShareRetention(std::move(request), shared, std::move(role.remark), report.warning_reason);
@@ -286,6 +292,7 @@ void BrokerAdmin::ClearDiscardedLogEnd() {
 
 void BrokerAdmin::GetConfig(net::ServerRequest request) {
   BrokerOptions options = WithLevelDefaults(*deps_.options.Get());
+  options.min_in_sync_replicas = MinInSyncReplicas(options);
   const proto::GetBrokerConfigResponseHeader header{.version = proto::EncodeBody(version_)};
   // Omit the TLS options and most access options, which reveal the location of keys. mqadmin doctor and
   // explainAccess need the rest.
@@ -295,6 +302,8 @@ void BrokerAdmin::GetConfig(net::ServerRequest request) {
       "\nauthorizationEnabled=", access.authorization_enabled,
       "\nauthenticationWhitelist=", access.authentication_whitelist,
       "\nauthorizationWhitelist=", access.authorization_whitelist, "\n", net::RenderPlaintextClients(access));
+  more += RenderSetting(proto::kWrittenOptionsKey,
+                        Join(std::vector(options.written.begin(), options.written.end()), ","));
   for (const auto& [key, value] : deps_.retention.Overridden())
     more += RenderSetting(StrCat(key, proto::kConfiguredSuffix), value);
   ReplyHeader(

@@ -53,7 +53,7 @@ void HaAdmin::RuntimeInfo(net::ServerRequest request) {
     body.in_sync_slave_nums = status.in_sync_count - 1;
     const auto options = deps_.options.Get();
     body.in_sync_replicas_wanted = deps_.elected_role != nullptr && options->all_ack_in_sync_state_set
-                                       ? std::max(status.in_sync_count, options->min_in_sync_replicas)
+                                       ? std::max(status.in_sync_count, MinInSyncReplicas(*options))
                                        : InSyncReplicas(*options);
     body.replicated_offset = status.replicated.value;
     for (const HaReplica& replica : status.replicas) {

@@ -274,7 +274,11 @@ void AddStore(BrokerRows& rows) {
                                          "disk; ASYNC_FLUSH flushes in the background."),
        MillisOption<&B::sync_flush_timeout>("syncFlushTimeout", {1, 600'000}, Reload::kNo,
                                             "With SYNC_FLUSH, the maximum time a send waits for the flush "
-                                            "before the broker returns FLUSH_DISK_TIMEOUT, in milliseconds."),
+                                            "before it fails with an unknown outcome, in milliseconds."),
+       BoolOption<&B::send_without_wait_enable>(
+           "sendWithoutWaitEnable", Reload::kYes,
+           "Whether a message with WAIT=false is acknowledged before it is flushed and replicated, as in "
+           "Apache. Some client libraries set that property on every message."),
        MillisOption<&B::flush_interval_commit_log>(
            "flushIntervalCommitLog", {1, 600'000}, Reload::kNo,
            "With ASYNC_FLUSH, the interval between commit log flushes, in milliseconds.")});

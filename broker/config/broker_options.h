@@ -30,12 +30,14 @@ inline constexpr int32_t kTimerMaxDelaySecDefault = 40 * 86'400;
 
 enum class BrokerRole : uint8_t { kAsyncMaster, kSyncMaster, kSlave };
 inline constexpr std::string_view kBrokerRoleNames[] = {"ASYNC_MASTER", "SYNC_MASTER", "SLAVE"};
+// Whether two replicas of the group have been in sync, and who can say that the second is gone for good.
+enum class SecondCopy : uint8_t { kNone, kKnownToBroker, kKnownToControllers };
 enum class ConsumeMode : uint8_t { kPull, kPop };
 
 // The port of Apache's proxy, and the default of grpcServerPort with --standalone.
 inline constexpr int32_t kStandardGrpcPort = 8081;
 
-// All options of broker.conf. Defaults match Apache's unless the option table notes a difference. A value
+// All options of broker.conf. Defaults match Apache's where those are safe. A value
 // type: the running broker reads snapshots, which UPDATE_BROKER_CONFIG replaces atomically.
 struct BrokerOptions {
   WrittenKeys written;  // Only keys of BrokerOptionTable.
@@ -56,7 +58,7 @@ struct BrokerOptions {
   std::string external_address;
   bool ha_plain_text_enable = false;
   int32_t broker_permission = perm::kReadWrite;
-  BrokerRole broker_role = BrokerRole::kAsyncMaster;
+  BrokerRole broker_role = BrokerRole::kSyncMaster;
   std::string region_id{names::kDefaultRegion};
   bool trace_on = true;
   Millis register_name_server_period{10'000};
@@ -83,11 +85,9 @@ struct BrokerOptions {
   int32_t total_replicas = 1;
   int32_t in_sync_replicas = 0;  // Apache's default is 1, with which SYNC_MASTER does not wait.
   int32_t min_in_sync_replicas = 1;
-  // Whether the option above was set; if not, a controller may raise it to 2.
-  bool min_in_sync_explicit = false;
+  SecondCopy second_copy = SecondCopy::kNone;  // Not an option; see broker/replication/second_copy.h.
   bool enable_auto_in_sync_replicas = false;
   bool all_ack_in_sync_state_set = false;
-  bool all_ack_explicit = false;  // Whether the option above was set; if not, it is true in controller mode.
   Millis ha_max_time_slave_not_catchup{15'000};
 
   // Controller mode, in which the broker sets broker_role and broker_id itself.
@@ -96,8 +96,6 @@ struct BrokerOptions {
   // These two defaults are Apache's, which tools expect. Controller mode shortens them unless they are set.
   Millis controller_heartbeat_timeout{10'000};
   Millis sync_broker_metadata_period{5000};
-  bool heartbeat_timeout_explicit = false;
-  bool metadata_period_explicit = false;
   int32_t broker_election_priority = INT32_MAX;
   bool async_learner = false;
   bool sync_from_last_file = false;
@@ -194,7 +192,8 @@ struct BrokerOptions {
   int32_t max_index_num = 20'000'000;
   bool message_index_enable = true;
   bool enabled_append_prop_crc = true;  // Apache's default is false, which does not detect a torn header.
-  store::FlushMode flush_disk_type = store::FlushMode::kAsync;
+  store::FlushMode flush_disk_type = store::FlushMode::kSync;
+  bool send_without_wait_enable = false;
   Millis sync_flush_timeout{5000};
   Millis flush_interval_commit_log{500};
   int32_t file_reserved_time = 72;
@@ -239,17 +238,22 @@ Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options);
 Status ResolveNameservers(BrokerOptions& options);
 
 // The number of replicas, including the master, that must have a message before it is acknowledged. For
-// SYNC_MASTER this is inSyncReplicas, or 2 if unset; for all other roles it is 1.
+// SYNC_MASTER this is inSyncReplicas if that is set, and otherwise 2 once the group has a second copy. For
+// all other roles it is 1.
 inline int32_t InSyncReplicas(const BrokerOptions& options) {
   if (options.broker_role != BrokerRole::kSyncMaster) return 1;
-  return options.in_sync_replicas > 0 ? options.in_sync_replicas : 2;
+  if (options.in_sync_replicas > 0) return options.in_sync_replicas;
+  const bool alone = options.second_copy == SecondCopy::kNone && options.min_in_sync_replicas == 1;
+  return alone && !options.enable_controller_mode ? 1 : 2;
 }
 
-// Whether sends may have to wait for slaves, in which case the broker must be able to accept their
-// connections.
-inline bool MayHaveSlaves(const BrokerOptions& options) {
-  return options.broker_role == BrokerRole::kSyncMaster || options.enable_controller_mode;
-}
+// Whether the operator has chosen the fewest copies that an elected master accepts.
+bool SetsMinInSyncReplicas(const BrokerOptions& options);
+// minInSyncReplicas as it is in effect.
+int32_t MinInSyncReplicas(const BrokerOptions& options);
+
+// Whether the options ask for slaves, in which case the broker must be able to accept their connections.
+bool ExpectsSlaves(const BrokerOptions& options);
 
 // Checks that the replication options are consistent. A kInvalidArgument error names the key and the remedy.
 // Also called by ResolveDefaults.

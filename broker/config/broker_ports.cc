@@ -10,7 +10,7 @@ Status CheckBrokerPorts(Network& network, Executor& io, const BrokerOptions& opt
     int32_t port;
   };
   // listenPort+1 needs to be free only if the broker must accept slaves.
-  const bool needs_next = options.listen_port > 0 && MayHaveSlaves(options);
+  const bool needs_next = options.listen_port > 0 && ExpectsSlaves(options);
   const int32_t ha = options.ha_listen_port > 0 ? options.ha_listen_port
                      : needs_next               ? options.listen_port + 1
                                                 : 0;

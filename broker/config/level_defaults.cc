@@ -36,8 +36,8 @@ Result<std::shared_ptr<FormatLevel>> PrepareFormatLevel(Env& env, BrokerOptions&
 }
 
 int32_t StartupLevelOf(const BrokerOptions& options) {
-  const bool alone = options.serves_alone && !options.enable_controller_mode &&
-                     options.broker_role == BrokerRole::kAsyncMaster;
+  const bool alone =
+      options.serves_alone && options.broker_role != BrokerRole::kSlave && !ExpectsSlaves(options);
   return alone && options.started_empty ? options.initial_format_level : kBaseFormatLevel;
 }
 

@@ -64,9 +64,10 @@ void AddNetworkOptions(BrokerRows& rows) {
            "Permission mask applied to every topic: 2 = write, 4 = read. Clearing a bit takes effect "
            "immediately: the broker updates the NameServers, and rejects pulls (read) or sends to ordered "
            "topics (write)."),
-       ChoiceOption<&B::broker_role>("brokerRole", kBrokerRoleNames, Reload::kYes,
-                                     "Replication role of this broker. A SYNC_MASTER acknowledges a send "
-                                     "only once inSyncReplicas replicas have the message."),
+       ChoiceOption<&B::broker_role>(
+           "brokerRole", kBrokerRoleNames, Reload::kYes,
+           "Replication role of this broker. A SYNC_MASTER acknowledges a send "
+           "only once inSyncReplicas replicas have the message. Apache's default is ASYNC_MASTER."),
        TextOption<&B::region_id>("regionId", Reload::kNo,
                                  "Region name, stored in the MSG_REGION property of every message."),
        BoolOption<&B::trace_on>(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The options for replication and controller mode.
-#include <type_traits>
+// The options for replication and controller mode, and the acknowledgement rules that follow from them.
+#include <algorithm>
 
 #include "broker/config/option_rows.h"
 
@@ -8,45 +8,6 @@ namespace orbitmq::broker {
 namespace {
 
 using B = BrokerOptions;
-
-// Wraps an option that has a different default in controller mode: setting it also sets `IsSet`.
-template <auto Member, bool B::*IsSet>
-OptionOf<B> TrackExplicitValue(OptionOf<B> option) {
-  option.spec.set = [](void* object, OptionValue value) {
-    B& options = *static_cast<B*>(object);
-    if constexpr (std::is_same_v<decltype(Member), bool B::*>) {
-      options.*Member = std::get<bool>(value);
-    } else if constexpr (std::is_same_v<decltype(Member), int32_t B::*>) {
-      options.*Member = static_cast<int32_t>(std::get<int64_t>(value));
-    } else {
-      options.*Member = Millis(std::get<int64_t>(value));
-    }
-    options.*IsSet = true;
-  };
-  return option;
-}
-
-template <Millis B::*Member, bool B::*IsSet>
-OptionOf<B> ControllerMillisOption(std::string_view name, int64_t minimum, std::string_view doc) {
-  return TrackExplicitValue<Member, IsSet>(MillisOption<Member>(name, {minimum, 600'000}, Reload::kYes, doc));
-}
-
-OptionOf<B> AllAckOption() {
-  return TrackExplicitValue<&B::all_ack_in_sync_state_set,
-                            &B::all_ack_explicit>(BoolOption<&B::all_ack_in_sync_state_set>(
-      "allAckInSyncStateSet", Reload::kYes,
-      "Whether a SYNC_MASTER waits for every slave that has caught up, in addition to meeting "
-      "inSyncReplicas. Defaults to true in controller mode, where false can lose acknowledged messages."));
-}
-
-OptionOf<B> MinInSyncOption() {
-  return TrackExplicitValue<&B::min_in_sync_replicas,
-                            &B::min_in_sync_explicit>(IntOption<&B::min_in_sync_replicas>(
-      "minInSyncReplicas", {1, 64}, Reload::kYes,
-      "Minimum number of in-sync replicas. With fewer, a SYNC_MASTER rejects sends without storing them; 1 "
-      "disables the check. If unset in controller mode, it becomes 2 once three replicas have been in sync "
-      "at the same time."));
-}
 
 }  // namespace
 
@@ -58,13 +19,13 @@ void AddControllerOptions(BrokerRows& rows) {
                                               "If true, brokerRole and brokerId are ignored."),
        TextOption<&B::controller_addr>("controllerAddr", Reload::kNo,
                                        "Addresses of all controllers as host:port, separated by ';'."),
-       ControllerMillisOption<&B::controller_heartbeat_timeout, &B::heartbeat_timeout_explicit>(
-           "controllerHeartBeatTimeoutMills", 500,
+       MillisOption<&B::controller_heartbeat_timeout>(
+           "controllerHeartBeatTimeoutMills", {500, 600'000}, Reload::kYes,
            "Time after which an unresponsive master is replaced, in milliseconds; halved if its slaves have "
            "also lost contact. A slave that acknowledges nothing for this long leaves the in-sync set. "
            "Defaults to 1500 in controller mode."),
-       ControllerMillisOption<&B::sync_broker_metadata_period, &B::metadata_period_explicit>(
-           "syncBrokerMetadataPeriod", 100,
+       MillisOption<&B::sync_broker_metadata_period>(
+           "syncBrokerMetadataPeriod", {100, 600'000}, Reload::kYes,
            "Interval at which the broker polls the controller for the current master in case a notification "
            "was lost, in milliseconds. Defaults to 1000 in controller mode."),
        IntOption<&B::broker_election_priority>("brokerElectionPriority", {}, Reload::kYes,
@@ -121,25 +82,68 @@ void AddInSyncOptions(BrokerRows& rows) {
   rows.insert(
       rows.end(),
       {MillisOption<&B::slave_timeout>("slaveTimeout", {1, 600'000}, Reload::kNo,
-                                       "Maximum time a send waits for replication before the broker returns "
-                                       "FLUSH_SLAVE_TIMEOUT, in milliseconds."),
+                                       "Maximum time a send waits for replication before it fails with an "
+                                       "unknown outcome, in milliseconds."),
        IntOption<&B::total_replicas>(
            "totalReplicas", {1, 64}, Reload::kYes,
-           "Number of brokers in the replica group. If greater than 1, inSyncReplicas must not exceed it."),
+           "Number of brokers in the replica group. If greater than 1, inSyncReplicas must not exceed it. "
+           "Setting it to 1 on a running master says that its last slave is gone for good."),
        IntOption<&B::in_sync_replicas>(
            "inSyncReplicas", {0, 64}, Reload::kYes,
            "Number of replicas, including the master, that must have a message before a SYNC_MASTER "
-           "acknowledges it; 0 means 2. Apache's default is 1, which does not wait for any slave."),
-       MinInSyncOption(),
+           "acknowledges it. 0 means 1 until two replicas have been in sync, and 2 from then on."),
+       IntOption<&B::min_in_sync_replicas>(
+           "minInSyncReplicas", {1, 64}, Reload::kYes,
+           "Minimum number of in-sync replicas. With fewer, a SYNC_MASTER rejects sends without storing "
+           "them. "
+           "Setting it to 1 accepts a single copy. If unset, sends need two once two have been in sync."),
        BoolOption<&B::enable_auto_in_sync_replicas>(
            "enableAutoInSyncReplicas", Reload::kYes,
            "Whether a SYNC_MASTER lowers inSyncReplicas to the number of replicas currently in sync, but not "
            "below minInSyncReplicas."),
-       AllAckOption(),
+       BoolOption<&B::all_ack_in_sync_state_set>(
+           "allAckInSyncStateSet", Reload::kYes,
+           "Whether a SYNC_MASTER waits for every slave that has caught up, in addition to meeting "
+           "inSyncReplicas. Defaults to true in controller mode, where false can lose acknowledged "
+           "messages."),
        MillisOption<&B::ha_max_time_slave_not_catchup>(
            "haMaxTimeSlaveNotCatchup", {100, 3'600'000}, Reload::kYes,
            "With allAckInSyncStateSet, the time after which the master stops waiting for a slave that has "
            "not caught up, in milliseconds.")});
+}
+
+bool SetsMinInSyncReplicas(const BrokerOptions& options) {
+  return options.min_in_sync_replicas > 1 || options.written.contains("minInSyncReplicas") ||
+         options.in_sync_replicas == 1 || options.enable_auto_in_sync_replicas;
+}
+
+// With fixed roles the minimum stays 1, because InSyncReplicas already rejects the sends, and a higher
+// minimum would also stop the consumers.
+int32_t MinInSyncReplicas(const BrokerOptions& options) {
+  const bool raised = options.enable_controller_mode && options.second_copy != SecondCopy::kNone &&
+                      !SetsMinInSyncReplicas(options);
+  return raised ? 2 : options.min_in_sync_replicas;
+}
+
+bool ExpectsSlaves(const BrokerOptions& options) {
+  if (options.enable_controller_mode) return true;
+  return options.broker_role == BrokerRole::kSyncMaster &&
+         (options.written.contains("brokerRole") || options.in_sync_replicas > 1 ||
+          options.min_in_sync_replicas > 1);
+}
+
+store::AckPolicy ToAckPolicy(const BrokerOptions& options) {
+  store::AckPolicy policy{.in_sync = InSyncReplicas(options),
+                          .in_sync_min = MinInSyncReplicas(options),
+                          .adaptive = options.enable_auto_in_sync_replicas,
+                          .controller_mode = options.enable_controller_mode};
+  if (!policy.controller_mode) {
+    // A written minimum overrides the default of inSyncReplicas.
+    policy.adaptive |= options.in_sync_replicas == 0 && options.written.contains("minInSyncReplicas");
+  } else if (!options.all_ack_in_sync_state_set && !policy.adaptive) {
+    policy.in_sync_min = std::max(policy.in_sync_min, policy.in_sync);
+  }
+  return policy;
 }
 
 }  // namespace orbitmq::broker

@@ -35,9 +35,11 @@ Status ResolveController(BrokerOptions& options) {
   }
   options.broker_role = BrokerRole::kSlave;
   options.broker_id = -1;
-  if (!options.all_ack_explicit) options.all_ack_in_sync_state_set = true;
-  if (!options.heartbeat_timeout_explicit) options.controller_heartbeat_timeout = Millis(1500);
-  if (!options.metadata_period_explicit) options.sync_broker_metadata_period = Millis(1000);
+  const WrittenKeys& written = options.written;
+  if (!written.contains("allAckInSyncStateSet")) options.all_ack_in_sync_state_set = true;
+  if (!written.contains("controllerHeartBeatTimeoutMills"))
+    options.controller_heartbeat_timeout = Millis(1500);
+  if (!written.contains("syncBrokerMetadataPeriod")) options.sync_broker_metadata_period = Millis(1000);
   return {};
 }
 
@@ -54,17 +56,6 @@ Status ResolveExternalAddress(BrokerOptions& options) {
 
 }  // namespace
 
-store::AckPolicy ToAckPolicy(const BrokerOptions& options) {
-  store::AckPolicy policy{.in_sync = InSyncReplicas(options),
-                          .in_sync_min = options.min_in_sync_replicas,
-                          .adaptive = options.enable_auto_in_sync_replicas,
-                          .controller_mode = options.enable_controller_mode};
-  if (policy.controller_mode && !options.all_ack_in_sync_state_set && !policy.adaptive) {
-    policy.in_sync_min = std::max(policy.in_sync_min, policy.in_sync);
-  }
-  return policy;
-}
-
 Status CheckReplication(const BrokerOptions& options) {
   const bool slave = options.broker_role == BrokerRole::kSlave;
   const bool controller_mode = options.enable_controller_mode;
@@ -77,11 +68,10 @@ Status CheckReplication(const BrokerOptions& options) {
                                             kBrokerRoleNames[static_cast<size_t>(options.broker_role)],
                                             "; set brokerId=0 for a master, or set brokerRole=SLAVE"));
   }
-  if (!options.tiered_store_url.empty() && !controller_mode &&
-      options.broker_role != BrokerRole::kAsyncMaster) {
+  if (!options.tiered_store_url.empty() && !controller_mode && (slave || ExpectsSlaves(options))) {
     return InvalidOption("tieredStoreUrl",
                          "needs controllers or a single broker, because fixed roles cannot fence a former "
-                         "master; set enableControllerMode=true, or brokerRole=ASYNC_MASTER without slaves");
+                         "master; set enableControllerMode=true, or run one broker that names no brokerRole");
   }
   if (!options.ha_master_address.empty()) {
     if (auto at = ParseEndpoint(options.ha_master_address); !at.ok()) {
@@ -208,9 +198,10 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.delete_unexpired = options.clean_file_forcibly_enable;
   store.follower = options.broker_role == BrokerRole::kSlave;
   store.needs_confirmation = options.enable_controller_mode;
-  store.in_sync_replicas = InSyncReplicas(options);
-  store.in_sync_replicas_min = options.min_in_sync_replicas;
-  store.in_sync_replicas_adapt = options.enable_auto_in_sync_replicas;
+  const store::AckPolicy acks = ToAckPolicy(options);
+  store.in_sync_replicas = acks.in_sync;
+  store.in_sync_replicas_min = acks.in_sync_min;
+  store.in_sync_replicas_adapt = acks.adaptive;
   store.replica_timeout = options.slave_timeout;
   store.append_queue_bytes_max = options.limits[Limit::kAppendQueue];
   // Cannot fail: ResolveDefaults has checked the option.

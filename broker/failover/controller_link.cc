@@ -265,8 +265,7 @@ void ControllerLink::UpdateView(const proto::Command& reply) {
                       *std::move(in_sync),
                       header->hand_over.value_or(false),
                       header->unclean_epoch.value_or(INT32_MAX)};
-  view.had_three_in_sync = view_.had_three_in_sync || header->had_three_in_sync.value_or(false) ||
-                           proto::HasThreeReplicas(view.in_sync.sync_state_set);
+  view.needs_two_copies = header->needs_two_copies.value_or(false) || view.in_sync.sync_state_set.size() > 1;
   view.apache_controllers = apache_controllers_;
   view.slow_replica = header->slow_broker_id.value_or(0);
   view.master_log_begin = {header->master_log_begin.value_or(0)};
@@ -307,8 +306,8 @@ void ControllerLink::Propose(int32_t epoch, proto::SyncStateSet proposed,
                                       done = std::move(done)](Result<proto::SyncStateSet> agreed) mutable {
                                        // The leader, the master or the in-sync set may have changed.
                                        if (!agreed.ok() && !lifetime.expired()) PollControllers();
-                                       // A third replica raises the default of minInSyncReplicas.
-                                       if (agreed.ok() && !lifetime.expired() && !view_.had_three_in_sync)
+                                       // A second replica raises the default of minInSyncReplicas.
+                                       if (agreed.ok() && !lifetime.expired() && !view_.needs_two_copies)
                                          PollControllers();
                                        done(std::move(agreed));
                                      });

@@ -30,9 +30,9 @@ struct ControllerView {
   bool hand_over = false;  // The master must step down.
   // The last epoch that began with an unclean election. Apache's controllers do not report it.
   int32_t unclean_epoch = 0;
-  // Three replicas have been in sync at the same time. Apache's controllers do not record that, so with them
-  // it covers only what this process has seen.
-  bool had_three_in_sync = false;
+  // Two replicas have been in sync. Apache's controllers do not record that, so with them it means that two
+  // are in sync now.
+  bool needs_two_copies = false;
   bool apache_controllers = false;
   BrokerId slow_replica = 0;  // Its disk is much slower than its peers'; 0 = none.
   LogOffset master_log_begin{};

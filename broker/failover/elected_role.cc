@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/replication/second_copy.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/headers/headers.h"
@@ -162,9 +163,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
   }
   if (role_.stopping() || deps_.format_level.outdated())
     details.ineligible_reason = proto::kIneligibleShuttingDown;
-  if (options->min_in_sync_explicit || options->min_in_sync_replicas > 1) {
-    details.min_in_sync_replicas = options->min_in_sync_replicas;
-  }
+  if (SetsMinInSyncReplicas(*options)) details.min_in_sync_replicas = options->min_in_sync_replicas;
   details.has_cluster_key = deps_.users.enabled();
   if (const auto startup = deps_.options.Get(); startup->started_empty)
     details.initial_format_level = startup->initial_format_level;
@@ -201,10 +200,7 @@ void ElectedRole::UpdateView(const ControllerView& view) {
                           {"master", view.master == 0 ? "none" : view.master_address},
                           {"own_id", view.own_id}});
   }
-  // Runs on the worker, so that it precedes a promotion and cannot race with a configuration update.
-  if (view.had_three_in_sync && !view_.had_three_in_sync) {
-    deps_.worker.Post([this] { RaiseDefaultMinInSync(); });
-  }
+  const bool copies_changed = view_.own_id == 0 || view.needs_two_copies != view_.needs_two_copies;
   if (MayHaveBeenOutOfSync(view_, view)) maybe_unclean_epoch_ = view.epoch;
   view_ = view;
   repairs_.Update(view_);
@@ -216,18 +212,19 @@ void ElectedRole::UpdateView(const ControllerView& view) {
   context_.replicas.Set(std::move(group));
   if (leading_epoch_ == view.epoch) deps_.ha.UpdateInSyncSet(view.epoch, view.in_sync);
   if (leading_epoch_ != 0 && leading_epoch_ != view.epoch) deps_.ha.StopReplicating();
+  if (copies_changed) FollowSecondCopy();
   Reconcile();
 }
 
-void ElectedRole::RaiseDefaultMinInSync() {
-  CHECK_ON(deps_.worker);
-  BrokerOptions options = *deps_.options.Get();
-  if (options.min_in_sync_explicit || options.min_in_sync_replicas >= proto::kMinInSyncOfThree) return;
-  options.min_in_sync_replicas = proto::kMinInSyncOfThree;
-  deps_.store.replication().SetAckPolicy(ToAckPolicy(options));
-  deps_.options.Set(std::move(options));
-  deps_.env.log().Info("three replicas have been in sync; raising the default of minInSyncReplicas",
-                       {{"minInSyncReplicas", proto::kMinInSyncOfThree}});
+// A higher minimum would reject sends until the master counts the new replica, so the change queues behind
+// the in-sync set. A promotion passes the same two executors, and therefore follows it.
+void ElectedRole::FollowSecondCopy() {
+  if (view_.apache_controllers && !view_.needs_two_copies) return;
+  SecondCopy state = view_.apache_controllers ? SecondCopy::kKnownToBroker : SecondCopy::kKnownToControllers;
+  if (!view_.needs_two_copies) state = SecondCopy::kNone;
+  deps_.ha.AfterUpdates([&deps = deps_, state] {
+    deps.worker.Post([&deps, state] { SetSecondCopy({deps.env, deps.options, deps.store}, state); });
+  });
 }
 
 bool ElectedRole::IsElected() const {

@@ -60,7 +60,7 @@ class ElectedRole final : public RolePolicy {
   void OnTablesPolled();
   void PersistLogState();
   void UpdateView(const ControllerView& view);
-  void RaiseDefaultMinInSync();
+  void FollowSecondCopy();
   void Reconcile();
   // Runs a role change and then reconciles again, after a short delay if the change failed.
   void StartRoleChange(std::string_view role_name, Async<Done> change);

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/replication/second_copy.h"
 #include "broker/standby/pull_redirector.h"
 #include "common/base/reason.h"
 #include "common/base/strings.h"
@@ -250,6 +251,10 @@ void StaticRole::EnterRole(Completion<Done> ready) {
   }
   log_check_.ClearPendingDecision();
   promotion_time_.Clear();
+  // If this slave becomes the master, its group has not lost a replica just because of that.
+  deps_.worker.Post([&deps = deps_] {
+    SetSecondCopy({deps.env, deps.options, deps.store}, SecondCopy::kKnownToBroker);
+  });
   // A promotion checks again whether this log is complete, but a restart as the master only if it is a
   // replica's. Neither can find out where the fences belong that were set but not saved.
   if (deps_.boot.may_lack_records()) {

@@ -38,8 +38,7 @@ bool MayLackLaterAcks(const PopContext& context, const MessageView& record) {
   if (record.log_offset < recovery.log_end && !recovery.clean_shutdown &&
       options->flush_disk_type != store::FlushMode::kSync)
     return true;
-  const bool replicated_in_sync =
-      options->enable_controller_mode || options->broker_role == BrokerRole::kSyncMaster;
+  const bool replicated_in_sync = options->enable_controller_mode || InSyncReplicas(*options) > 1;
   return record.store_host != context.service.identity.store_host && !replicated_in_sync;
 }
 

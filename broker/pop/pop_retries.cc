@@ -373,7 +373,8 @@ Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_
   if (!append.ok()) return append;
   // The committed offset will pass the original and is flushed and replicated separately, so the copy must be
   // durable first.
-  if (options->broker_role != BrokerRole::kSyncMaster) append->durability = store::Durability::kFlushed;
+  if (!options->enable_controller_mode && InSyncReplicas(*options) == 1)
+    append->durability = store::Durability::kFlushed;
   if (in_expiring_segment_.contains({queue.id, offset}))
     append->disk_budget = store::DiskBudget::kIncludeReserve;
   return append;

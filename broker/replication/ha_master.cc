@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/replication/ha_frames.h"
-#include "broker/replication/log_chunker.h"
+#include "broker/replication/ha_master_session.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 
@@ -21,44 +21,8 @@ int64_t MillisOf(Duration span) { return std::chrono::duration_cast<Millis>(span
 
 }  // namespace
 
-// The connection of one slave.
-struct HaMaster::Session final : ConnectionEvents {
-  Session(HaMaster& owner, uint64_t given_number, std::unique_ptr<Connection> given)
-      : master(owner), number(given_number), connection(std::move(given)) {}
-
-  size_t OnInput(std::string_view input) override { return master.OnInput(*this, input); }
-  void OnDrained() override { master.Pump(*this); }
-  void OnClosed(const Status& why) override { master.OnSessionClosed(this, why); }
-
-  HaMaster& master;
-  const uint64_t number;
-  std::unique_ptr<Connection> connection;
-  std::optional<SlaveHandshake> handshake;  // Only under a controller.
-  bool has_requested = false;
-  bool is_reader = false;        // The peer is a starting master that reads this log, not a replica.
-  bool ahead_of_master = false;  // The peer requested an offset beyond the end of the log.
-  bool closing = false;
-  bool reading = false;       // The reader executor is reading a chunk of the log.
-  bool ack_required = false;  // See RequireAckIfCaughtUp.
-  int32_t announced_level = kBaseFormatLevel;
-  LogOffset requested_offset;
-  LogOffset next;
-  LogChunker chunker;
-  LogOffset acked;
-  MonoTime last_heard;
-  MonoTime last_sent;
-  MonoTime progress_at;  // When `acked` last advanced or was at the end of the log.
-  // The log end at `catch_up_target_time`. Until the slave acknowledges it, its lag is measured from that
-  // time.
-  LogOffset catch_up_target;
-  MonoTime catch_up_target_time;
-  int64_t rate_bytes = 0;
-  int64_t bytes_per_second = 0;
-  MonoTime rate_since;
-};
-
 HaMaster::HaMaster(Dependencies deps)
-    : deps_(deps),
+    : deps_(std::move(deps)),
       controller_mode_(deps_.options.Get()->enable_controller_mode),
       step_task_(deps_.loop, [this] {
         for (auto& session : sessions_) Pump(*session);
@@ -162,7 +126,11 @@ size_t HaMaster::OnInput(Session& session, std::string_view input) {
   if (!session.has_requested && !OnRequest(session, {LoadBigEndian<int64_t>(input.data())}))
     return input.size();
   if (input.size() >= 2 * kHaReportBytes || session.has_requested) OnAck(session, *newest);
-  if (!std::exchange(session.has_requested, true)) PublishReplicas();
+  if (!std::exchange(session.has_requested, true)) {
+    PublishProgress();
+    PublishReplicas();
+  }
+  if (session.near_end) ReportSecondCopy(session);
   Pump(session);
   return input.size() / kHaReportBytes * kHaReportBytes;
 }
@@ -201,8 +169,8 @@ bool HaMaster::OnRequest(Session& session, LogOffset offset) {
         session.is_reader ? "a starting master is reading this log" : "slave started replicating", fields);
     // There is nothing to send at the end of the log. A heartbeat lets the slave know immediately.
     if (session.next == watermarks.appended) SendHeartbeat(session);
+    session.near_end = offset == watermarks.appended && !session.is_reader;
   }
-  PublishProgress();
   return true;
 }
 
@@ -214,6 +182,8 @@ void HaMaster::OnAck(Session& session, LogOffset offset) {
   const LogOffset end = deps_.store.watermarks().appended;
   if (session.acked >= session.catch_up_target) {
     RequireAckIfCaughtUp(session);
+    session.near_end =
+        session.acked >= end || session.last_heard - session.catch_up_target_time <= kJoinLagMax;
     session.catch_up_target = end;
     session.catch_up_target_time = deps_.env.clock().Monotonic();
   }
@@ -304,6 +274,11 @@ void HaMaster::RequireAckIfCaughtUp(Session& session) {
   session.ack_required = true;
   deps_.env.log().Info("a slave has caught up",
                        {{"slave", session.connection->remote().ToString()}, {"acked", session.acked.value}});
+}
+
+void HaMaster::ReportSecondCopy(Session& session) {
+  const bool due = deps_.options.Get()->second_copy == SecondCopy::kNone;
+  if (!std::exchange(session.reported_as_second_copy, due) && due) deps_.on_second_copy();
 }
 
 void HaMaster::StopRequiringAckIfSlow(Session& session, MonoTime now) {

@@ -54,6 +54,7 @@ class HaMaster final {
     store::MessageStore& store;
     const SnapshotCell<BrokerOptions>& options;
     const FormatLevel& format_level;
+    Task on_second_copy;  // Without a controller: a slave is in sync, and the options know of none.
   };
   explicit HaMaster(Dependencies deps);
   ~HaMaster();
@@ -125,6 +126,8 @@ class HaMaster final {
   // it connected and every record that was acknowledged to producers. It leaves the set after it has lagged
   // for haMaxTimeSlaveNotCatchup.
   void RequireAckIfCaughtUp(Session& session);
+  // Call after PublishProgress, or sends would need a slave that the store does not count yet.
+  void ReportSecondCopy(Session& session);
   void StopRequiringAckIfSlow(Session& session, MonoTime now);
   // Publishes the state of each slave for AddStatus.
   void PublishReplicas();

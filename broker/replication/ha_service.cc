@@ -33,8 +33,9 @@ HaService::HaService(Dependencies deps)
       network_(net::NewMemberNetwork(deps_.env, *tls_network_, deps_.options.Get()->access)),
       loop_(deps_.env.NewExecutor({"bk-ha", ExecutorKind::kIo})),
       reader_(deps_.env.NewExecutor({"bk-ha-read", ExecutorKind::kMayBlock})),
-      master_(std::make_unique<HaMaster>(HaMaster::Dependencies{
-          deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options, deps_.format_level})),
+      master_(std::make_unique<HaMaster>(
+          HaMaster::Dependencies{deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options,
+                                 deps_.format_level, std::move(deps_.on_second_copy)})),
       session_({deps_.env, *network_, *loop_, *reader_, deps_.store, deps_.options, deps_.format_level,
                 std::move(deps_.clamp_progress)}),
       role_(deps_.store.replication().role()) {
@@ -53,7 +54,7 @@ HaService::~HaService() {
 Status HaService::Start(const std::string& bind_address, uint16_t port) {
   const auto options = deps_.options.Get();
   if (Status s = master_->Listen({bind_address, port}); !s.ok()) {
-    if (options->ha_listen_port > 0 || MayHaveSlaves(*options)) return s;
+    if (options->ha_listen_port > 0 || ExpectsSlaves(*options)) return s;
     deps_.env.log().Warn(
         "slaves cannot connect to this broker; if the port after listenPort is in use, set haListenPort",
         {{"port", static_cast<int>(port)}, {"status", s.ToString()}});

@@ -38,6 +38,7 @@ class HaService final {
     FormatLevel& format_level;
     // Runs ClampProgressToLog. Called on bk-ha.
     UniqueFunction<void(Completion<Done>)> clamp_progress;
+    Task on_second_copy;             // See HaMaster::Dependencies. Called on bk-ha.
     net::TlsPolicy tls{};            // For connections between brokers.
     ElectionFiles* files = nullptr;  // Null without a controller.
   };
@@ -47,8 +48,8 @@ class HaService final {
   HaService& operator=(const HaService&) = delete;
 
   // Starts listening, but rejects slaves until Lead. A slave also starts following. `port` 0 = any free port.
-  // A port in use is an error only if the options imply slaves (haListenPort or SYNC_MASTER); otherwise it is
-  // logged and the broker cannot have slaves.
+  // A port in use is an error only if the options imply slaves (haListenPort or ExpectsSlaves); otherwise it
+  // is logged and the broker cannot have slaves.
   Status Start(const std::string& bind_address, uint16_t port);
   // Starts accepting slaves on a master.
   void Lead();
@@ -86,6 +87,8 @@ class HaService final {
   void BeginEpoch(int32_t epoch, Completion<Done> done);
   void Lead(LeaderTerm::Options term);
   void UpdateInSyncSet(int32_t epoch, proto::SyncStateSet in_sync);
+  // Runs `task` on bk-ha, once the earlier calls have taken effect.
+  void AfterUpdates(Task task) { loop_->Post(std::move(task)); }
   // See HaMaster. `done` is called on bk-ha.
   void AwaitSlaves(Duration timeout, Completion<Done> done) {
     master_->AwaitSlaves(timeout, std::move(done));

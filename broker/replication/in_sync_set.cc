@@ -14,8 +14,6 @@ namespace {
 
 // In-sync replicas learn of the election at the same time as the master, and have this long to connect.
 constexpr Duration kInSyncConnectGrace = std::chrono::milliseconds(500);
-// Sends wait for a joining slave, so it must not lag by more than this.
-constexpr Duration kJoinLagMax = std::chrono::milliseconds(300);
 // Without this delay, an intermittently slow slave would stall sends repeatedly.
 constexpr Duration kRejoinDelayIfSlow = std::chrono::seconds(5);
 constexpr Duration kRejoinDelayIfRejected = std::chrono::milliseconds(500);

@@ -14,6 +14,9 @@
 
 namespace orbitmq::broker {
 
+// Sends wait for a joining slave, so it must not lag by more than this.
+inline constexpr Duration kJoinLagMax = std::chrono::milliseconds(300);
+
 // Tracks which slaves an elected master waits for in its epoch, and which changes to the in-sync set it
 // proposes to the controller. Performs no I/O: the caller reports each event with the current time.
 //
@@ -65,6 +68,7 @@ class InSyncSet final {
   // Whether the in-sync replicas have every record that the log held when the epoch began.
   bool inherited_log_confirmed() const { return confirmed_ >= inherited_log_end_; }
   bool Contains(BrokerId id) const { return agreed_set_.sync_state_set.contains(id); }
+  bool controller_lists_slave() const { return set_at_controller_.size() > 1; }
   // When the master last heard from any, and from every, slave that the controller may consider in sync. Both
   // are `now` if there is no such slave.
   struct Contact {

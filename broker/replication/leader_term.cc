@@ -65,12 +65,16 @@ MonoTime LeaderTerm::LastContact() const {
 void LeaderTerm::ReviewMembership() {
   CHECK_ON(deps_.loop);
   const auto options = deps_.options.Get();
-  const InSyncSet::Rules rules{.min_replicas = ToAckPolicy(*options).in_sync_min,
-                               .stall_max = options->controller_heartbeat_timeout,
-                               .lag_max = options->ha_max_time_slave_not_catchup,
-                               // The other half is reserved for the controllers' decision.
-                               .wait_max = options->slave_timeout / 2,
-                               .slow_replica = term_options_.slow_replica()};
+  // The options learn of a second replica a moment after it has joined, and it must not leave in between.
+  const bool has_joined = in_sync_.controller_lists_slave() && !term_options_.apache_controllers &&
+                          !SetsMinInSyncReplicas(*options);
+  const InSyncSet::Rules rules{
+      .min_replicas = std::max(ToAckPolicy(*options).in_sync_min, has_joined ? 2 : 1),
+      .stall_max = options->controller_heartbeat_timeout,
+      .lag_max = options->ha_max_time_slave_not_catchup,
+      // The other half is reserved for the controllers' decision.
+      .wait_max = options->slave_timeout / 2,
+      .slow_replica = term_options_.slow_replica()};
   auto proposal = in_sync_.ReviewMembership(rules, SampleLogEnd());
   if (!proposal) return;
   auto on_response =

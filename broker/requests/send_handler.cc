@@ -8,6 +8,7 @@
 
 #include "broker/message/admission.h"
 #include "broker/metadata/retry_limit.h"
+#include "broker/replication/second_copy.h"
 #include "broker/requests/send_positions.h"
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
@@ -70,18 +71,14 @@ void AppendToProperties(std::span<BatchEntry> entries, std::string_view suffix, 
   }
 }
 
-// Apache's send statuses. Clients treat them as successes with a warning, and read the whole reply.
-int32_t CodeOf(store::DurabilityFailure failure) {
-  switch (failure) {
-    case store::DurabilityFailure::kNotSynced:
-      return ResponseCode::kFlushDiskTimeout;
-    case store::DurabilityFailure::kTooFewReplicas:
-      return ResponseCode::kSlaveNotAvailable;
-    case store::DurabilityFailure::kNotReplicated:
-    case store::DurabilityFailure::kSteppedDown:
-      return ResponseCode::kFlushSlaveTimeout;
-  }
-  return ResponseCode::kSystemError;
+// Some clients set WAIT=false on every message without being asked, so it counts only where no caller relies
+// on the response, or where the operator allows it. It never counts for a retry topic: a broker may have set
+// it on the original, and the consumer commits past that as soon as this send succeeds.
+bool MaySkipWaiting(const proto::SendMessageRequestHeaderView& header, const proto::CommandView& command,
+                    const BrokerOptions& options) {
+  if (IsRetryTopic(header.topic)) return false;
+  return options.send_without_wait_enable || command.oneway() ||
+         header.producer_group.starts_with(names::kTraceProducerGroup);
 }
 
 // A priority overrides the producer's choice of queue, on a topic of any type. Transactional, delayed and
@@ -313,11 +310,7 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
                           .has_client_key = !message.system.unique_key.empty(),
                           .as_singles = header.orbitmq_as_singles.value_or(false)};
   message.system.unique_key = pending.unique_key;  // Hooks need the key even if it was generated.
-  // After a failed send-back, clients send the message to the retry topic with its original properties.
-  // Ignore WAIT=false in that case: a broker may have set it, and the consumer commits past the original
-  // message as soon as this send succeeds.
-  const bool wait = message.system.wait || IsRetryTopic(header.topic);
-  const auto durability = wait ? store::Durability::kStoreDefault : store::Durability::kAppended;
+  const bool wait = message.system.wait || !MaySkipWaiting(header, request.command(), *pending.options);
   std::span<const PutHook> hooks = kSendHooks;
   if (batch) hooks = kBatchHooks;
   if (auto rejection = batch ? std::nullopt : RouteLiteTopic(message, pending.topic->config, deps_.put))
@@ -335,7 +328,10 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   store::AppendRequest append;
   if (auto rejection = Encode(message, header, request.holder(), pending, append))
     return Reject(request, *std::move(rejection));
-  append.durability = durability;
+  if (!wait) append.durability = store::Durability::kAppended;
+  // The producer would not learn that a one-way send was rejected, so one copy is better than none.
+  append.ignore_in_sync_min = request.command().oneway();
+  append.reject_without_replicas = true;
   Append(std::move(request), std::move(append), std::move(pending));
 }
 
@@ -528,23 +524,24 @@ void SendHandler::Append(net::ServerRequest request, store::AppendRequest append
 void SendHandler::OnAppended(net::ServerRequest& request, store::AppendResult result,
                              PendingResponse& pending) {
   if (BugInjected(Bug::kAckRejected) && !result.ok()) result = store::AppendReceipt{};
-  if (result.ok()) return ReplyStored(request, *result, pending, ResponseCode::kSuccess);
+  if (result.ok()) return ReplyStored(request, *result, pending);
   if (result.status().code() != StatusCode::kInvalidArgument &&
       result.status().reason() != Reason::kLightQueueQuota) {
     deps_.stats.RecordSendFailure();
   }
-  // In controller mode the next master may not have the message, so do not return a status that clients treat
-  // as success.
-  if (const auto* stored = result.unconfirmed();
-      stored != nullptr && !pending.options->enable_controller_mode) {
-    return ReplyStored(request, stored->position, pending, CodeOf(stored->failure));
-  }
   deps_.stats.RecordPutFailure();
-  Reject(request, RejectionOf(result.status(), deps_.options.Get()->max_message_size));
+  const auto options = deps_.options.Get();
+  if (result.status().reason() == Reason::kTooFewReplicas) {
+    return Reject(request, {ResponseCode::kServiceNotAvailable,
+                            StrCat(result.status().text(), ". ",
+                                   TooFewReplicasRemedy(*options, deps_.identity.address))});
+  }
+  // A timeout gets none of Apache's warning statuses, because clients report those as success.
+  Reject(request, RejectionOf(result.status(), options->max_message_size));
 }
 
 void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
-                              PendingResponse& pending, int32_t code) {
+                              PendingResponse& pending) {
   const Deduplicator::Originals& originals = pending.originals;
   const size_t stored_records = receipt.log_offsets.size();
   const size_t records = std::max(stored_records, originals.size());
@@ -577,7 +574,7 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
   header.transaction_id = std::move(pending.unique_key);
   header.msg_region = pending.options->region_id;
   header.trace_on = pending.options->trace_on;
-  net::ReplyTyped(request, code, header);
+  net::ReplyTyped(request, ResponseCode::kSuccess, header);
 }
 
 }  // namespace orbitmq::broker

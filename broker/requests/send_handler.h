@@ -74,8 +74,8 @@ class SendHandler final {
                                           LightQueueAdmission::Names& new_queues) const;
   void Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending);
   void OnAppended(net::ServerRequest& request, store::AppendResult result, PendingResponse& pending);
-  void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt, PendingResponse& pending,
-                   int32_t code);
+  void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
+                   PendingResponse& pending);
   void Reject(net::ServerRequest& request, PutRejection rejection) const;
   QueueId RandomQueue(int32_t queues);
 

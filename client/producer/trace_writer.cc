@@ -8,6 +8,7 @@
 #include "client/producer/producer_core.h"
 #include "client/runtime/memory_limits.h"
 #include "common/base/strings.h"
+#include "common/message/names.h"
 
 namespace orbitmq::client {
 namespace {
@@ -46,7 +47,7 @@ TraceWriter::TraceWriter(std::shared_ptr<ClientRuntime> runtime, ClientOptions c
   client.on_event = nullptr;
   producer_options_.client = std::move(client);
   constexpr size_t kGroupPartMax = 80;
-  producer_options_.group = StrCat("_INNER_TRACE_PRODUCER-", key.group.substr(0, kGroupPartMax),
+  producer_options_.group = StrCat(names::kTraceProducerGroup, "-", key.group.substr(0, kGroupPartMax),
                                    key.kind == MemberKind::kProducer ? "-PRODUCE" : "-CONSUME");
   producer_options_.send_timeout = kTraceSendTimeout;
   producer_options_.compression = BodyCompression::kNone;  // Compression would run on the loop.

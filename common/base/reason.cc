@@ -23,6 +23,7 @@ constexpr std::pair<Reason, std::string_view> kReasonNames[] = {
     {Reason::kNoController, "NO_CONTROLLER"},
     {Reason::kPlaintextCredentials, "PLAINTEXT_CREDENTIALS"},
     {Reason::kReleaseTooOld, "RELEASE_TOO_OLD"},
+    {Reason::kTooFewReplicas, "TOO_FEW_REPLICAS"},
 };
 
 }  // namespace

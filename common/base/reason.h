@@ -31,6 +31,7 @@ enum class Reason : uint8_t {
   kQuotaExceeded,         // A quota of a topic, consumer group, user or address is exhausted.
   kPlaintextCredentials,  // A client did not send a signed request, because the connection has no TLS.
   kReleaseTooOld,         // The sender's release does not support the format level of the cluster.
+  kTooFewReplicas,        // An append was rejected, because it could not get the copies that it needs.
 };
 
 // For example "DISK_FULL"; empty for kNone.

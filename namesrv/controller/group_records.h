@@ -34,12 +34,14 @@ struct GroupRecord {
   std::string name{};
   BrokerId next_id = 1;
   std::map<BrokerId, ReplicaRecord> replicas{};
-  int32_t unclean_epoch = 0;       // The last epoch whose master was allowed to lack acknowledged messages.
-  bool had_three_in_sync = false;  // Simultaneously. Permanently raises the default of minInSyncReplicas.
+  int32_t unclean_epoch = 0;  // The last epoch whose master was allowed to lack acknowledged messages.
+  // Two replicas have been in sync, and the second has not been removed. Raises the default of
+  // minInSyncReplicas to 2, which is also what the stored name has always meant.
+  bool needs_two_copies = false;
   ORBITMQ_FIELDS(GroupRecord, ORBITMQ_REQUIRED(cluster), ORBITMQ_REQUIRED(epoch), ORBITMQ_REQUIRED(in_sync),
                  ORBITMQ_REQUIRED(in_sync_epoch), ORBITMQ_REQUIRED(master), ORBITMQ_REQUIRED(name),
                  ORBITMQ_REQUIRED(next_id), ORBITMQ_REQUIRED(replicas), ORBITMQ_OPTIONAL(unclean_epoch),
-                 ORBITMQ_OPTIONAL(had_three_in_sync))
+                 ORBITMQ_OPTIONAL_AS(needs_two_copies, "hadThreeInSync"))
 };
 
 // The state machine that the controllers replicate. A command is a list of records, each of which replaces

@@ -227,14 +227,13 @@ Election DecideForFitMaster(const GroupState& group, const BrokerHeartbeat& mast
   return {Election::Step::kHandover, uploader, "the master cannot upload to tiered storage"};
 }
 
-// Also true for a record that was written before the flag existed.
-bool HadThreeInSync(const GroupRecord& record) {
-  return record.had_three_in_sync || proto::HasThreeReplicas(record.in_sync);
+bool NeedsTwoCopies(const GroupRecord& record) {
+  return record.needs_two_copies || record.in_sync.size() > 1;
 }
 
 // The effective minInSyncReplicas of a broker.
 int32_t MinInSync(const GroupRecord& record, const BrokerHeartbeat& heartbeat) {
-  return heartbeat.state.min_in_sync_replicas.value_or(HadThreeInSync(record) ? proto::kMinInSyncOfThree : 1);
+  return heartbeat.state.min_in_sync_replicas.value_or(NeedsTwoCopies(record) ? 2 : 1);
 }
 
 // Removes the ids that the broker had before it lost its disk, unless they are still in the in-sync set.
@@ -402,7 +401,7 @@ Result<GroupRecord> Elect(const GroupState& group, BrokerId master) {
       std::ssize(next.in_sync) < MinInSync(group.record, group.heartbeats.at(master))) {
     next.in_sync = group.record.in_sync;
   }
-  next.had_three_in_sync = HadThreeInSync(group.record);
+  next.needs_two_copies = NeedsTwoCopies(group.record);
   return next;
 }
 
@@ -495,7 +494,7 @@ Result<GroupRecord> AlterInSync(const GroupState& group, const proto::AlterSyncS
   // Unlike Apache's controller, this one accepts an unchanged set. The new set epoch assures the master that
   // none of its earlier requests can still succeed.
   next.in_sync = wanted.sync_state_set;
-  next.had_three_in_sync = HadThreeInSync(group.record) || HadThreeInSync(next);
+  next.needs_two_copies = NeedsTwoCopies(group.record) || NeedsTwoCopies(next);
   if (!checked && next.master != kNoBroker) next.in_sync.insert(next.master);
   for (const BrokerId id : next.in_sync) {
     if (FindAlive(group, id) != nullptr) ForgetFormerIds(next, id);
@@ -530,6 +529,7 @@ Result<GroupRecord> RemoveBrokers(const GroupState& group,
     // Keep the set epoch, because the master could not distinguish this change from one that it proposed.
     next.in_sync.erase(id);
   }
+  next.needs_two_copies = NeedsTwoCopies(group.record) && next.replicas.size() > 1;
   if (ids.contains(next.master) && next.epoch < kEpochMax) ++next.epoch;
   if (ids.contains(next.master)) next.master = kNoBroker;
   return next;

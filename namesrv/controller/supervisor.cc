@@ -390,7 +390,7 @@ void Supervisor::ReplicaInfo(net::ServerRequest request) {
   const auto planned = handovers_.find(record->name);
   reply.hand_over = planned != handovers_.end() && planned->second.epoch == record->epoch;
   reply.unclean_epoch = record->unclean_epoch;
-  reply.had_three_in_sync = record->had_three_in_sync;
+  reply.needs_two_copies = record->needs_two_copies;
   reply.format_level = deps_.format_level.active();
   if (const BrokerId slow = slow_disks_[record->name].slow(); slow != kNoBroker) reply.slow_broker_id = slow;
   if (const GroupHeartbeats heartbeats = heartbeats_.Of(*record); heartbeats.contains(record->master)) {

@@ -97,6 +97,7 @@ std::string RenderSecurityWarnings(Env& env, const SecretSources& sources) {
   std::string lines = exposed.empty() ? "" : RenderSetting(kExposedSecretsKey, Join(exposed, ", "));
   if (sources.access.allow_anonymous) lines += RenderSetting(kAllowAnonymousKey, "true");
   if (RequiresClientCertificate(sources.tls)) lines += RenderSetting(kClientCertificatesKey, "true");
+  if (sources.tls.client_verify == false) lines += RenderSetting("tls.client.authServer", "false");
   SecretsReport report{.tls_contexts = sources.access.certificates->ByContext()};
   if (sources.access.cluster_key) report.key_fingerprints = sources.access.cluster_key->Fingerprints();
   lines += RenderSecretsReport(report);

@@ -53,7 +53,7 @@ struct Watermarks {
 
 enum class Durability : uint8_t {
   kStoreDefault,  // Determined by StoreOptions::flush_mode and in_sync_replicas.
-  kAppended,      // Acknowledge once written (for messages with WAIT=false under SYNC_FLUSH).
+  kAppended,      // Acknowledge once written.
   kFlushed,       // Acknowledge once synced to the disk.
 };
 
@@ -66,9 +66,9 @@ struct AppendReceipt {
 
 // Why records were written to the log but are less durable than the append requested.
 enum class DurabilityFailure : uint8_t {
-  kNotSynced,       // Not synced within sync_flush_timeout: Apache's FLUSH_DISK_TIMEOUT.
-  kTooFewReplicas,  // Too few replicas were in sync when they were written: Apache's SLAVE_NOT_AVAILABLE.
-  kNotReplicated,   // Not replicated within replica_timeout: Apache's FLUSH_SLAVE_TIMEOUT.
+  kNotSynced,       // Not synced within sync_flush_timeout.
+  kTooFewReplicas,  // Too few replicas were in sync when they were written.
+  kNotReplicated,   // Not replicated within replica_timeout.
   kSteppedDown,     // A leader without a controller stepped down or closed before replication.
 };
 

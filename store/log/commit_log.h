@@ -129,8 +129,8 @@ class CommitLog final {
   LogOffset confirmed() const { return {confirmed_.load(std::memory_order_acquire)}; }
   // See Watermarks in message_store.h.
   LogOffset visible() const;
-  // The end for lookups by log offset. It ignores ReplicaProgress::deliverable, because a producer that got
-  // FLUSH_SLAVE_TIMEOUT refers to its record immediately, for example to end a transaction.
+  // The end for lookups by log offset. It ignores ReplicaProgress::deliverable, because a producer that did
+  // not wait for the slaves refers to its record immediately, for example to end a transaction.
   LogOffset addressable() const { return needs_confirmation_ ? visible() : locally_safe(); }
   int64_t segment_bytes() const { return segment_bytes_; }
   const std::string& directory() const { return directory_; }

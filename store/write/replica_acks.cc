@@ -3,10 +3,23 @@
 
 #include <algorithm>
 
+#include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "common/env/wake_batch.h"
 
 namespace orbitmq::store {
+namespace {
+
+// The text begins like Apache's.
+Status TooFewReplicasRejection(int32_t in_sync, int32_t needed) {
+  return Status(StatusCode::kInternal, StrCat("in-sync replicas not enough: ", in_sync,
+                                              " including this broker, but ", needed, " are needed"))
+      .WithReason(Reason::kTooFewReplicas)
+      .WithPersisted(Persisted::kNo)
+      .WithRetriable(true);
+}
+
+}  // namespace
 
 int32_t ReplicaAcks::RequiredReplicaCount() const {
   const int32_t wanted = required_count_.load(std::memory_order_relaxed);
@@ -31,7 +44,7 @@ Status ReplicaAcks::CheckInSyncReplicas(const AppendRequest& request) const {
   if (request.durability != Durability::kStoreDefault || request.ignore_in_sync_min) return {};
   if (!request.reject_without_replicas || controller_mode() || in_sync() >= RequiredReplicaCount())
     return CheckInSyncReplicas();
-  return TooFewReplicasError().WithPersisted(Persisted::kNo).WithRetriable(true);
+  return TooFewReplicasRejection(in_sync(), RequiredReplicaCount());
 }
 
 Status ReplicaAcks::TooFewReplicasError() const {
@@ -42,11 +55,7 @@ Status ReplicaAcks::TooFewReplicasError() const {
 Status ReplicaAcks::CheckInSyncReplicas() const {
   const int32_t minimum = min_count_.load(std::memory_order_relaxed);
   if (minimum <= 1 || !waits_for_replicas() || in_sync() >= minimum) return {};
-  // The text is Apache's.
-  return Status(StatusCode::kInternal, StrCat("in-sync replicas not enough: ", in_sync(),
-                                              " including this broker, minInSyncReplicas is ", minimum))
-      .WithPersisted(Persisted::kNo)
-      .WithRetriable(true);
+  return TooFewReplicasRejection(in_sync(), minimum);
 }
 
 void ReplicaAcks::Add(std::vector<CommitWaiters::Waiter>& waiters) {

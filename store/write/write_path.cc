@@ -62,9 +62,8 @@ void WritePath::OnAppended() {
 // Uses one timer for all waiters, because nearly all of them complete long before it fires.
 void WritePath::ArmExpiry() {
   const MonoTime now = deps_.env.clock().Monotonic();
-  MonoTime when = now + deps_.options.sync_flush_timeout;
-  // Records that are synced by then may still wait for replicas.
-  if (acks_.waits_for_replicas()) when = std::min(when, now + deps_.options.replica_timeout);
+  // Later records may have to wait for replicas, even if the present ones do not.
+  MonoTime when = now + std::min<Duration>(deps_.options.sync_flush_timeout, deps_.options.replica_timeout);
   for (const auto& deadline : {waiters_.next_deadline(), acks_.next_deadline()}) {
     if (deadline) when = std::min(when, *deadline);
   }

@@ -29,6 +29,7 @@ orbitmq_test(NAME broker_test
     metadata/config_corruption_test.cc
     metadata/saves_test.cc
     metadata/topic_lifecycle_test.cc
+    requests/default_flush_test.cc
     requests/offset_handler_test.cc
     requests/pull_handler_test.cc
     requests/queue_reads_test.cc

@@ -357,9 +357,7 @@ def advertises_mapped_ports(sandbox, directory):
     slave = start(sandbox, directory + '/b', *namesrv,
                   '--set=brokerName=a,brokerId=1,brokerRole=SLAVE,bindAddress=127.0.0.1')
     assert slaves.used.wait(WAIT), 'the slave did not connect to haAdvertisedPort'
-    # A send succeeds once the slave has caught up.
-    until(lambda: 'SEND_OK' in mqadmin('sendMessage', *namesrv, '-t', 'a', '-p', 'mapped'), WAIT,
-          'a send succeeds')
+    assert 'SEND_OK' in mqadmin('sendMessage', *namesrv, '-t', 'a', '-p', 'mapped')
     assert clients.used.is_set()
     output = mqadmin('queryMsgByOffset', *namesrv, '-t', 'a', '-b', 'a', '-i', '0', '-o', '0')
     offset_id = re.search(r'7F000001%08X\w{16}' % clients.outer, output)

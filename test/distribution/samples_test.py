@@ -16,6 +16,7 @@ from harness.certificates import make_certificates
 from scripts_test import TIMEOUT, Site
 
 TOPIC = "samples"
+UPDATE_BROKER_CONFIG = 25
 REPLICAS = ["broker-n0", "broker-n1", "broker-n2"]
 NAMESRVS = ["namesrv-n0", "namesrv-n1", "namesrv-n2"]
 
@@ -137,13 +138,16 @@ def samples_have_no_unknown_key(site):
 
 @case
 def mutual_backup_survives_machine_loss(site):
-    """Kills everything on machine 1. Machine 2 accepts sends and has the messages of both masters."""
+    """Kills everything on machine 1. Machine 2 has the messages of both masters, and sends if told to."""
     status = site.cluster("start", "mutual-backup")
     assert masters(status) == ["m1-broker-a", "m2-broker-b"], status
     for address in column(status, "address", masters(status)):
         replicas.await_slave(address)
     site.send(status, range(100))
     site.cluster("kill", "mutual-backup", "namesrv-1", "m1-broker-a", "m1-broker-b-s")
+    with wire.Connection(column(status, "address", ["m2-broker-b"])[0]) as connection:
+        until(lambda: "not enough" in (wire.send(connection, "probe", b"x", {}).remark or ""))
+        assert connection.call(UPDATE_BROKER_CONFIG, body=b"enableAutoInSyncReplicas=true").code == 0
     site.send(status, range(100, 120))
     site.sandbox.receive(status["namesrvAddr"], TOPIC, "all", range(120))
 

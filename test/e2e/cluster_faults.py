@@ -103,12 +103,12 @@ def pause_and_resume(cluster, load, member, masters):
 
 
 def pause_and_resume_slave(cluster, load, name, slave):
-    """Pauses a slave. Its master keeps storing messages; a synchronous master reports the timeout."""
+    """Pauses a slave. A synchronous master fails its sends, and the senders use the other master."""
     pid = cluster.pid(slave)
     os.kill(pid, signal.SIGSTOP)
     try:
         if cluster.synchronous:
-            load.await_status("FLUSH_SLAVE_TIMEOUT", name)
+            load.await_no_success(name, "replication timed out")
         load.await_progress()
     finally:
         os.kill(pid, signal.SIGCONT)

@@ -46,14 +46,11 @@ class Load:
             for _ in range(2):  # The first line may count earlier sends.
                 sender.wait_for("^progress", 2 * TIMEOUT)
 
-    def await_status(self, status, broker):
-        """Waits until `broker` stores a message with this send status instead of OK."""
-        self.journals.catch_up()
-        begin = len(self.journals.degraded)
-        before = self.journals.failures[status]
-        self._await(lambda: self.journals.failures[status] > before
-                    and any(position[0] == broker for _, position in self.journals.degraded[begin:]),
-                    f"{broker} never returned {status}: {dict(self.journals.failures)}")
+    def await_no_success(self, broker, remark):
+        """Waits until `broker` fails a send with this remark. The senders would hide it by retrying."""
+        with wire.Connection(self.masters[broker]) as connection:
+            self._await(lambda: remark in (wire.send(connection, "probe", b"x", {}).remark or ""),
+                        f"{broker} never failed a send with '{remark}'")
 
     def await_failure(self):
         """Waits until another send fails."""

@@ -23,6 +23,8 @@ from harness.network import ANONYMOUS, BROKER_PORT, NAMESRV_PORT, Host, make_hub
 # Shorter than the defaults, so that a master drops an unresponsive slave and times out its sends sooner.
 SHORT_TIMEOUTS = "haHousekeepingInterval=6000,haSendHeartbeatInterval=1000,slaveTimeout=1000"
 
+TIMED_OUT, REJECTED = "replication timed out", "in-sync replicas not enough"
+
 
 class Cluster:
     """Two NameServers and the brokers of a sample, each on its own host."""
@@ -123,7 +125,7 @@ def slave_starts_without_nameservers(cluster, load):
         host.disconnect()
     cluster.processes["broker-b-s"].kill()
     cluster.start_broker("broker-b-s")
-    expect_no_replication(cluster, load, "broker-b", ("SLAVE_NOT_AVAILABLE",))
+    expect_no_replication(cluster, load, "broker-b", (REJECTED,))
     for host in cluster.namesrv_hosts:
         host.reconnect()
     expect_replication(cluster, load, "broker-b")
@@ -149,12 +151,11 @@ def slave_acks_are_dropped(cluster, load):
     expect_replication(cluster, load, "broker-b")
 
 
-def expect_no_replication(cluster, load, name="broker-a",
-                          statuses=("FLUSH_SLAVE_TIMEOUT", "SLAVE_NOT_AVAILABLE")):
-    """Without its slave, a master keeps storing messages. A synchronous master returns `statuses`."""
+def expect_no_replication(cluster, load, name="broker-a", remarks=(TIMED_OUT, REJECTED)):
+    """Without its slave, a synchronous master fails sends with these remarks in turn."""
     if cluster.synchronous:
-        for status in statuses:
-            load.await_status(status, name)
+        for remark in remarks:
+            load.await_no_success(name, remark)
     else:
         replicas.await_no_slave(cluster.masters[name])
     load.await_progress()

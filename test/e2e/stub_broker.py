@@ -85,7 +85,7 @@ class StubBroker:
         if self.rejections:
             return self.rejections.pop(0)
         settings = dict(line.split("=", 1) for line in body.splitlines())
-        self.role, self.id = settings["brokerRole"], int(settings["brokerId"])
+        self.role, self.id = settings.get("brokerRole", self.role), int(settings.get("brokerId", self.id))
         self.register()
         return None
 

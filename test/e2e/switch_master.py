@@ -139,7 +139,7 @@ def fail_over(site, cluster, load):
     assert "will be lost" in result.stderr, result
     output = json.loads(result.stdout)
     changed = [(row["address"], row["role"]["after"]) for row in output["members"]]
-    assert changed == [(successor, "ASYNC_MASTER")]
+    assert changed == [(successor, "SYNC_MASTER")]
     load.masters[NAME] = successor
     load.await_acks(NAME)
     # The old master starts as master, detects the split brain, and rejects requests.
@@ -151,8 +151,7 @@ def fail_over(site, cluster, load):
     assert output["rejoin"].endswith(" ADDRESS"), output
     command = output["rejoin"].replace("ADDRESS", dead)
     plan = site.admin(*shlex.split(command)[1:], "--dry-run").stdout
-    assert plan == (f"would set brokerRole=SLAVE, brokerId=1 at {dead}\n"
-                    f"would set brokerRole=SYNC_MASTER, brokerId=0 at {successor}\n"), plan
+    assert plan == f"would set brokerRole=SLAVE, brokerId=1 at {dead}\n", plan
     output = json.loads(site.admin(*shlex.split(command)[1:], "--json").stdout)
     roles = {row["address"]: row["role"]["after"] for row in output["members"]}
     assert roles == {successor: "SYNC_MASTER", dead: "SLAVE"}, output
@@ -321,8 +320,9 @@ def forced_promotion_can_be_rejected(site):
         slave.rejections = ["the role was not changed: no"]
         result = site.switch(namesrv, "--force", code=1)
         assert "no. broker-a has no new master" in result.stderr, result
-        site.switch(namesrv, "--force", "--role", "SYNC_MASTER", "--yes")
-        assert slave.requests == [MASTER.replace("SYNC", "ASYNC"), MASTER], slave.requests
+        site.switch(namesrv, "--force", "--role", "ASYNC_MASTER", "--yes")
+        expected = [MASTER, MASTER.replace("SYNC", "ASYNC"), "totalReplicas=1\n"]
+        assert slave.requests == expected, slave.requests
         assert site.registered(namesrv) == {0: slave.address}
 
 

@@ -280,8 +280,9 @@ TEST_F(GrpcProducerTest, ProducerWithoutATelemetryStream_DoesNotUseUpTheChecks) 
 TEST_F(GrpcProducerTest, Send_WithoutASynchronousSlave_IsNotReportedAsASuccess) {
   BrokerOptions options = WithGrpc();
   options.broker_role = BrokerRole::kSyncMaster;
+  options.in_sync_replicas = 2;
   StartWithTopic(options);
-  EXPECT_EQ(NewApp()->Send(NewMessage("m")), Code::kHaNotAvailable);
+  EXPECT_EQ(NewApp()->Send(NewMessage("m")), Code::kInternalServerError);
 }
 
 }  // namespace

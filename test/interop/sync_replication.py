@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A SYNC_MASTER and its slave, one OrbitMQ and one Apache: what SEND_OK guarantees, and the other statuses.
+"""A SYNC_MASTER and its slave, one OrbitMQ and one Apache: what SEND_OK guarantees, and the other outcomes.
 """
 
 import os
@@ -16,15 +16,18 @@ SENDERS = 4
 UNDER_LOAD = 600  # Messages acknowledged before the slave is killed.
 STATUS_SAMPLES = 3  # Consecutive sends that must all return the expected status.
 SLAVE_TIMEOUT_MS = 1500
-OK, NO_SLAVE, SLAVE_TIMED_OUT = 'SEND_OK', 'SLAVE_NOT_AVAILABLE', 'FLUSH_SLAVE_TIMEOUT'
+OK, SLAVE_TIMED_OUT = 'SEND_OK', 'FLUSH_SLAVE_TIMEOUT'
+# Where Apache's master returns a warning status, OrbitMQ's fails the send with one of these remarks.
+REJECTED, UNKNOWN = 'in-sync replicas not enough', 'replication timed out'
 
 
 class SyncReplication:
     def __init__(self, context, report, master_kind, slave_kind):
         self.report, self.context, self.number = report, context, 0
         self.title = '%s SYNC_MASTER, %s slave: ' % (NAMES[master_kind], NAMES[slave_kind])
-        # Apache returns SLAVE_NOT_AVAILABLE only with a controller or acting masters.
-        self.no_slave_statuses = (NO_SLAVE,) if master_kind == 'ours' else (NO_SLAVE, SLAVE_TIMED_OUT)
+        ours = master_kind == 'ours'
+        self.without_slave = REJECTED if ours else SLAVE_TIMED_OUT
+        self.with_hung_slave = UNKNOWN if ours else SLAVE_TIMED_OUT
         self.statuses = {}  # Key -> status of every Java send.
         work = os.path.join(context.work, 'sync-%s-%s' % (master_kind, slave_kind))
         conf = {
@@ -32,7 +35,7 @@ class SyncReplication:
             'mappedFileSizeCommitLog': FILE_BYTES,
             'maxMessageSize': 65536,
             'slaveTimeout': SLAVE_TIMEOUT_MS,
-            # Keeps a suspended slave connected while the test waits for FLUSH_SLAVE_TIMEOUT.
+            # Keeps a suspended slave connected while the test waits for the timeout.
             'haHousekeepingInterval': 60000,
         }
         sync = dict(conf, brokerRole='SYNC_MASTER', inSyncReplicas=2)
@@ -52,10 +55,10 @@ class SyncReplication:
                 self.title + 'a slave killed under load has every acknowledged message',
                 self._acks_are_replicated,
             )
-            case(self.title + 'without a slave, Java gets a failure status', self._without_slave)
+            case(self.title + 'without a slave, Java gets no SEND_OK', self._without_slave)
             case(self.title + 'the slave restarts, Java gets SEND_OK', self._slave_returns)
-            case(self.title + 'with a hung slave, Java gets FLUSH_SLAVE_TIMEOUT', self._slave_hangs)
-            case(self.title + 'Java consumes every message, regardless of its send status', self._consumed)
+            case(self.title + 'with a hung slave, Java gets no SEND_OK', self._slave_hangs)
+            case(self.title + 'Java consumes every stored message', self._consumed)
             case(self.title + 'the logs are equal, byte for byte', self._equal)
         finally:
             self.slave.kill()
@@ -74,7 +77,7 @@ class SyncReplication:
         self.slave.broker_process.await_boot()
 
     def _send(self, count):
-        """Sends with a default Java producer and returns the statuses. Every send must yield a SendResult."""
+        """Sends with a default Java producer and returns each send's status or cause of failure."""
         self.number += 1
         events = self.context.peer('java-5.5.0').run(
             'send',
@@ -83,9 +86,14 @@ class SyncReplication:
             topic=TOPIC,
             prefix='java-%d' % self.number,
             count=count,
+            mode='async',  # Reports each failure, with the broker's remark.
             timeout_ms=10000,
         )
         statuses = {event['key']: event['status'] for event in events if event['event'] == 'sent'}
+        for event in events:
+            if event['event'] == 'failed':
+                known = (remark for remark in (REJECTED, UNKNOWN) if remark in event['text'])
+                statuses[event['key']] = next(known, event['text'])
         check(len(statuses) == count, 'some sends returned no status', events)
         self.statuses.update(statuses)
         return list(statuses.values())
@@ -102,7 +110,7 @@ class SyncReplication:
         try:
             until(lambda: load.count(0) >= UNDER_LOAD, 90, 'messages are acknowledged under load')
             self.slave.broker_process.kill()
-            until(lambda: load.count(10, 11, 12) > 0, 90, "a send reports the slave's failure")
+            until(lambda: load.count(1, 12, 14) > 0, 90, "a send reports the slave's failure")
         finally:
             load.stop()
         log = os.path.join(self.slave.work, 'store', 'commitlog')
@@ -117,11 +125,9 @@ class SyncReplication:
 
     def _without_slave(self):
         # The master may still wait for the slave that was just killed.
-        until(
-            lambda: self._send(1)[0] in self.no_slave_statuses, 60, 'a send reports that there is no slave'
-        )
+        until(lambda: self._send(1) == [self.without_slave], 60, 'a send reports that there is no slave')
         statuses = self._send(STATUS_SAMPLES)
-        check(set(statuses) <= set(self.no_slave_statuses), 'wrong status without a slave', statuses)
+        check(set(statuses) == {self.without_slave}, 'wrong status without a slave', statuses)
 
     def _slave_returns(self):
         self._start_slave()
@@ -133,14 +139,14 @@ class SyncReplication:
             statuses = self._send(STATUS_SAMPLES)
         finally:
             self.slave.broker_process.signal(signal.SIGCONT)
-        check(set(statuses) == {SLAVE_TIMED_OUT}, 'wrong status with a hung slave', statuses)
+        check(set(statuses) == {self.with_hung_slave}, 'wrong status with a hung slave', statuses)
         self._becomes_ok()
 
     def _consumed(self):
         job = self.context.peer('java-5.5.0').begin(
             'consume', namesrv=self.master.namesrv, group='SyncConsumer', topic=TOPIC, timeout_ms=120000
         )
-        missing = set(self.statuses)
+        missing = {key for key, status in self.statuses.items() if status != REJECTED}
 
         def all_received(current):
             missing.difference_update(event['key'] for event in current.of('received'))

@@ -120,7 +120,8 @@ class FailoverRun final {
           SmallBrokerOptions(FailoverLoad::kBrokerName, all_features_ ? spec.name : spec.ip, namesrvs_);
       options.enable_controller_mode = true;
       options.controller_addr = addresses;
-      options.min_in_sync_explicit = !two_copies_;  // Pins the minimum at 1; the default rises to 2.
+      if (!two_copies_)
+        options.written.insert("minInSyncReplicas");  // Pins the minimum at 1; the default rises to 2.
       options.slave_read_enable = true;
       options.access = world_.access;
       if (all_features_) {

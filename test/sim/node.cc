@@ -55,6 +55,15 @@ broker::BrokerOptions PairedBrokerOptions(broker::BrokerRole role, const std::st
   return options;
 }
 
+bool IsStoredWithoutReplicas(const proto::Command& reply) {
+  return reply.remark.starts_with("replication timed out") ||
+         reply.remark.ends_with("required replicas are in sync");
+}
+
+bool IsRejectedForReplicas(const proto::Command& reply) {
+  return reply.remark.starts_with("in-sync replicas not enough");
+}
+
 ClientOptions SmallClientOptions(const std::string& namesrvs) {
   ClientOptions options;
   options.allow_plaintext_credentials = true;

@@ -39,6 +39,10 @@ inline constexpr char kBrokerRoot[] = "/broker";  // The store's root directory.
 // SmallBrokerOptions for a member of replica group "b0", with short timeouts for fast failure detection.
 broker::BrokerOptions PairedBrokerOptions(broker::BrokerRole role, const std::string& ip,
                                           const std::string& namesrvs);
+// For the response to a send: the master has flushed the message, but its replicas have not confirmed it.
+bool IsStoredWithoutReplicas(const proto::Command& reply);
+// For the response to a send: the master has too few replicas, and has stored nothing.
+bool IsRejectedForReplicas(const proto::Command& reply);
 
 // Client options with short polling intervals.
 ClientOptions SmallClientOptions(const std::string& namesrvs);

@@ -124,18 +124,11 @@ class QuorumRun final {
   }
 
   void OnResponse(uint32_t number, const proto::Command& reply) {
-    switch (reply.code) {
-      case ResponseCode::kSuccess:
-        acked_.insert(number);
-        if (caught_up_) acked_caught_up_.insert(number);
-        return;
-      case ResponseCode::kSlaveNotAvailable:
-      case ResponseCode::kFlushSlaveTimeout:
-        unreplicated_.insert(number);
-        return;
-      default:
-        if (reply.remark.find("in-sync replicas not enough") != std::string::npos) rejected_.insert(number);
-    }
+    if (IsStoredWithoutReplicas(reply)) unreplicated_.insert(number);
+    if (IsRejectedForReplicas(reply)) rejected_.insert(number);
+    if (reply.code != ResponseCode::kSuccess) return;
+    acked_.insert(number);
+    if (caught_up_) acked_caught_up_.insert(number);
   }
 
   // --- faults

@@ -62,7 +62,7 @@ class ReplicationRun final {
                        static_cast<Node*>(slave_.get())}) {
       node->Start();
     }
-    time_.RunFor(seconds(3));
+    time_.RunFor(seconds(5));  // The master needs two copies only once its slave has connected.
     sending_ = true;
     for (size_t lane = 0; lane < kLanes; ++lane) SendNext();
     PollMaxOffsets();
@@ -91,12 +91,12 @@ class ReplicationRun final {
     sent.body_bytes = kBodyBytesMin + random_.Below(random_.Chance(1, 20) ? 20'000 : 1500);
     proto::Command request = NumberedSend(options_.seed, kTopic, sent);
     probe_.Call(master_->address(), std::move(request), [this, number](Result<proto::Command> reply) {
-      const int32_t code = reply.ok() ? reply->code : -1;
-      if (code == ResponseCode::kSuccess) acked_.insert(number);
-      if (code == ResponseCode::kSlaveNotAvailable) unreplicated_.insert(number);
-      if (code == ResponseCode::kFlushSlaveTimeout) unreplicated_.insert(number);
+      const bool acked = reply.ok() && reply->code == ResponseCode::kSuccess;
+      if (acked) acked_.insert(number);
+      if (reply.ok() && IsStoredWithoutReplicas(*reply)) unreplicated_.insert(number);
+      if (reply.ok() && IsRejectedForReplicas(*reply)) rejected_.insert(number);
       // Failures are immediate, so back off to avoid a busy loop.
-      time_.After(reply.ok() ? time_.Between(2, 25) : time_.Between(100, 300), [this] { SendNext(); });
+      time_.After(acked ? time_.Between(2, 25) : time_.Between(100, 300), [this] { SendNext(); });
     });
   }
 
@@ -205,6 +205,7 @@ class ReplicationRun final {
     const bool master_lost = options_.seed % 3 == 1;
     const StoreImage left = ImageOf(master_lost ? *slave_ : *master_);
     replicas_.CheckContains(left, acked_, "acknowledged");
+    replicas_.CheckAbsent(left, rejected_);
     if (!master_lost) replicas_.CheckContains(left, unreplicated_, "stored without replication");
     replicas_.CheckSameLog(ImageOf(*master_), ImageOf(*slave_));
     StartBoth(time_.Between(0, 5000));
@@ -293,6 +294,7 @@ class ReplicationRun final {
   std::set<uint32_t> acked_;
   std::set<uint32_t> acked_earlier_;  // Acknowledged before LoseMastersPower.
   std::set<uint32_t> unreplicated_;
+  std::set<uint32_t> rejected_;
   std::map<int32_t, int64_t> seen_;
   std::optional<RogueClients> rogues_;
 };

@@ -13,7 +13,7 @@ namespace orbitmq::sim {
 //
 // Checks:
 // - Every acknowledged message is in the surviving log.
-// - A message whose send returned SLAVE_NOT_AVAILABLE or FLUSH_SLAVE_TIMEOUT is in the master's log.
+// - A message whose replication timed out is in the master's log, and one that was rejected is in neither.
 // - Once the slave replicates, the logs are equal up to the end of the shorter one. After a graceful stop
 //   they are identical.
 // - A message that is readable on the master keeps its queue offset, and a queue's end never moves back.

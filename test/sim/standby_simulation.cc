@@ -76,12 +76,11 @@ class StandbyRun final {
     if (Begin() && Faults() && MasterDown() && MasterBack() && SwapRoles() && SplitBrain())
       VerifyAfterFaults();
     SimulationReport report = ReportOf(world_);
-    report.summary =
-        StrCat("standby sent ", world_.history.messages.size(), " acked ", acked_.size(), " unreplicated ",
-               unreplicated_.size(), " delivered ", delivery_.delivered_count(), " at the slave ", at_slave_,
-               " topics created ", created_, " switches ", switches_, " NameServer kills ", namesrv_kills_,
-               " lost at the old master ", lost_, " faults ", fault_count_, rogues_ ? rogues_->Summary() : "",
-               " steps ", world_.scheduler.steps());
+    report.summary = StrCat("standby sent ", world_.history.messages.size(), " acked ", acked_.size(),
+                            " delivered ", delivery_.delivered_count(), " at the slave ", at_slave_,
+                            " topics created ", created_, " switches ", switches_, " NameServer kills ",
+                            namesrv_kills_, " lost at the old master ", lost_, " faults ", fault_count_,
+                            rogues_ ? rogues_->Summary() : "", " steps ", world_.scheduler.steps());
     return report;
   }
 
@@ -203,17 +202,11 @@ class StandbyRun final {
 
   void OnSent(SentMessage& sent, const Result<SendResult>& result) {
     sent.outcome = SendOutcome::kUnknown;
-    if (!result.ok() || result->status == SendStatus::kFlushDiskTimeout) return;
+    if (!result.ok()) return;
     sent.message_id = result->message_id;
     sent.location = {result->queue.broker_name, {result->queue.topic, result->queue.queue_id}};
     sent.queue_offset = result->queue_offset;
     queue_order_.OnSeen(sent.location, sent.queue_offset, {sent.number, -1}, "a send response");
-    if (split_ && result->status != SendStatus::kOk) return;
-    if (result->status != SendStatus::kOk) {
-      // Stored on the master only, so it cannot be consumed while the master is down.
-      unreplicated_.insert(sent.number);
-      return;
-    }
     sent.outcome = SendOutcome::kAcked;
     acked_.insert(sent.number);
   }
@@ -229,7 +222,7 @@ class StandbyRun final {
     return Call(*master_, proto::MakeRequest(RequestCode::kUpdateAndCreateTopic, header)).code ==
            ResponseCode::kSuccess;
   }
-  // Returns true if the broker stored the message.
+  // Returns true if the broker handled the message as a master, with or without a slave.
   bool SendTransient(BrokerNode& node) {
     proto::SendMessageRequestHeader header;
     header.producer_group = "P";
@@ -238,9 +231,9 @@ class StandbyRun final {
     header.queue_id = 0;
     proto::Command request = proto::MakeRequest(RequestCode::kSendMessage, header);
     request.body.emplace_back(std::string("brief"));
-    const int32_t code = Call(node, std::move(request)).code;
-    return code == ResponseCode::kSuccess || code == ResponseCode::kSlaveNotAvailable ||
-           code == ResponseCode::kFlushSlaveTimeout;
+    const proto::Command reply = Call(node, std::move(request));
+    return reply.code == ResponseCode::kSuccess || IsStoredWithoutReplicas(reply) ||
+           IsRejectedForReplicas(reply);
   }
   bool DeleteTransient() {
     proto::DeleteTopicRequestHeader header;
@@ -491,7 +484,6 @@ class StandbyRun final {
     if (!replicas_.AwaitCaughtUp(*master_, kRecoveryMax)) return false;
     BrokerNode& old = *master_;
     for (Node* other : Nodes()) Link(old, *other, &SimNetwork::Block);
-    split_ = true;
     // An ASYNC_MASTER can acknowledge without a slave; the old master, a SYNC_MASTER, cannot.
     if (!BecomeRole(*slave_, BrokerRole::kAsyncMaster)) return false;
     std::swap(master_, slave_);
@@ -514,7 +506,6 @@ class StandbyRun final {
     world_.network.RemoveAllFaults();
     if (random_.Chance(1, 3)) LosePower(*master_);  // The old master must not take over meanwhile.
     if (!BecomeRole(old, BrokerRole::kSlave) || !BecomeRole(*master_, BrokerRole::kSyncMaster)) return false;
-    split_ = false;
     if (!replicas_.AwaitCaughtUp(*master_, kRecoveryMax)) return false;
     time_.RunFor(time_.Between(100, 3000));
     sending_ = false;
@@ -539,7 +530,6 @@ class StandbyRun final {
   }
 
   void VerifyAfterFaults() {
-    for (const uint32_t number : unreplicated_) world_.history.messages[number].outcome = SendOutcome::kAcked;
     sending_ = true;
     SendSome();
     time_.RunFor(seconds(3));
@@ -554,7 +544,7 @@ class StandbyRun final {
     time_.RunFor(seconds(12));  // Wait for two metadata syncs by the slave.
     for (auto& consumer : consumers_) consumer->Kill(SimEnv::Loss::kProcess);
     producer_->Kill(SimEnv::Loss::kProcess);
-    replicas_.StopAndVerify(*master_, {slave_.get()}, acked_, unreplicated_);
+    replicas_.StopAndVerify(*master_, {slave_.get()}, acked_, {});
   }
 
   const SimulationOptions options_;
@@ -573,7 +563,6 @@ class StandbyRun final {
   std::vector<std::unique_ptr<ConsumerNode>> consumers_;
   const Node* held_down_ = nullptr;  // Must not be restarted automatically.
   bool sending_ = false;
-  bool split_ = false;  // During a split brain, unacknowledged messages may be lost.
   uint64_t lost_ = 0;
   size_t pending_ = 0;
   uint64_t fault_count_ = 0;
@@ -582,7 +571,6 @@ class StandbyRun final {
   uint64_t namesrv_kills_ = 0;
   uint64_t at_slave_ = 0;  // Messages consumed while there was no master.
   std::set<uint32_t> acked_;
-  std::set<uint32_t> unreplicated_;
   std::map<int32_t, int64_t> steady_next_;
   std::optional<RogueClients> rogues_;
 };

@@ -5,6 +5,7 @@ orbitmq_test(NAME mqstore_test
   DEPS mqstore_parts store remoting common golden temp_directory)
 orbitmq_test(NAME mqadmin_test
   SRCS
+    admin/actions/master_switch_test.cc
     admin/client/cluster_test.cc
     admin/diagnose/archive_findings_test.cc
     admin/diagnose/controller_findings_test.cc
@@ -12,10 +13,10 @@ orbitmq_test(NAME mqadmin_test
     admin/diagnose/group_diagnosis_test.cc
     admin/diagnose/group_report_test.cc
     admin/diagnose/master_balance_test.cc
-    admin/diagnose/master_switch_test.cc
     admin/diagnose/retention_findings_test.cc
     admin/diagnose/secret_findings_test.cc
     admin/diagnose/stop_rules_test.cc
+    admin/diagnose/unsafe_settings_test.cc
     admin/query/cluster/stats_history_test.cc
     admin/text/trace_record_test.cc
     json/json_value_test.cc

@@ -110,7 +110,8 @@ def second_replica_must_wait_for_the_first(cluster):
     stopped = cluster.replicas.pop()
     cluster.processes[stopped].stop()
     for address in cluster.replicas:
-        cluster.await_no(address, f"1 in-sync replica, and sends need 2\n    {stopped}: ")
+        cluster.await_no(address, f"1 in-sync replica, and sends need 2: it would reject sends while this "
+                                  f"broker is down\n    {stopped}: ")
     cluster.start_replica("broker-a", "a2")
     cluster.await_yes(cluster.replicas[0])
 

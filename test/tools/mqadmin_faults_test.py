@@ -17,7 +17,8 @@ import threading
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from fixture import CLUSTER, TIMEOUT, main
-from harness import case
+from harness import case, until
+from harness.warning_relay import WarningRelay
 
 REGISTER_BROKER = 103
 BROKER_CONFIG = 26
@@ -353,8 +354,13 @@ def unresponsive_broker_times_out_once_per_round(fixture):
 @case
 def bench_reports_messages_that_are_not_durable(fixture):
     topic = fixture.topic("Unsafe", queues=1)
-    role = ("updateBrokerConfig", "-b", fixture.broker, "-k", "brokerRole", "-v")
-    fixture.run(*role, "SYNC_MASTER")
+    relay = WarningRelay(fixture.broker)
+
+    def advertise(port):
+        fixture.run("updateBrokerConfig", "-b", fixture.broker, "-k", "listenPort", "-v", str(port))
+        until(lambda: f":{port}" in fixture.run("topicRoute", "-t", topic).stdout, what="the route changes")
+
+    advertise(relay.port)
     try:
         result = fixture.run("bench", "-t", topic, "-d", "1", "-f", "1", "-r", "10")
         output = r"\d+ of the messages were stored, but not flushed or replicated in time"
@@ -362,7 +368,8 @@ def bench_reports_messages_that_are_not_durable(fixture):
         report = fixture.json("bench", "-t", topic, "-d", "1", "-f", "1", "-r", "10")
         assert report["notDurable"] == report["loads"][0]["messages"] > 0, report
     finally:
-        fixture.run(*role, "ASYNC_MASTER")
+        advertise(fixture.broker.rpartition(":")[2])
+        relay.close()
     assert fixture.json("bench", "-t", topic, "-d", "1", "-r", "10")["notDurable"] == 0
 
 

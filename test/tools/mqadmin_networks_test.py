@@ -77,6 +77,7 @@ class NetworksFixture(ControllerFixture):
 
     def boot(self, number, external):
         settings = (f"brokerName={NAME},enableControllerMode=true,controllerAddr={self.controller},"
+                    "minInSyncReplicas=1,"
                     f"controllerHeartBeatTimeoutMills=30000,bindAddress={LISTENING},"
                     f"listenPort={self.ports[number]},brokerIP1={INTERNAL},"
                     f"advertisedPort={self.internal[number].port},"

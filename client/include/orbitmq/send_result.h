@@ -8,8 +8,8 @@
 
 namespace orbitmq {
 
-// Durability of a successful send. The master has stored the message in every case. A value other than kOk
-// means that the flush or replication that the broker is configured to wait for did not complete in time.
+// Durability of a successful send. The master has stored the message in every case. Only Apache's brokers
+// return a value other than kOk. OrbitMQ's fail the send if the flush or replication does not complete.
 enum class SendStatus : uint8_t {
   kOk,                 // The message is stored with the configured durability.
   kFlushDiskTimeout,   // The synchronous flush timed out.

@@ -34,7 +34,7 @@ struct TestBrokerOptions {
   // Broker options by name; `mqbroker -p` lists them. Unknown names are rejected, as are `listenPort` and
   // `storePathRootDir`, which TestBroker chooses. Examples:
   //
-  //     {"flushDiskType", "SYNC_FLUSH"}          // The default is ASYNC_FLUSH.
+  //     {"flushDiskType", "ASYNC_FLUSH"}         // Do not wait for the disk. The default is SYNC_FLUSH.
   //     {"messageDelayLevel", "1s 1s 1s 1s 1s"}  // Retry failed messages after 1 s instead of 10 s.
   //     {"autoCreateTopicEnable", "false"}       // Do not create topics on the first send.
   //     {"grpcServerPort", "18081"}              // Serve gRPC clients on this port. The default is off.

@@ -74,7 +74,7 @@ struct Message {
   // skew. Range: 0 (deliver immediately) to 100 years. The broker limits of `deliver_at` apply.
   Millis deliver_after{0};
 
-  // If false, the broker may respond before a synchronous flush or synchronous replication completes.
+  // If false, Apache's brokers respond before flushing or replicating. OrbitMQ's need sendWithoutWaitEnable.
   bool wait_store_ok = true;
 
   // Priority, from 0. The broker stores the message in the queue with this id, or in the topic's last queue

@@ -170,7 +170,7 @@ TEST_F(BrokerMetricsTest, Replication_MasterReportsEachSlave_SlaveReportsItself)
   EXPECT_EQ(Value(page, Series("rocketmq_ha_in_sync_replicas")), "2");
   const std::string end = Value(page, Series("rocketmq_store_watermark_offset", "watermark=\"appended\""));
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replicated_offset")), end);
-  EXPECT_EQ(Value(page, Series("rocketmq_ha_required_replicas")), "1");
+  EXPECT_EQ(Value(page, Series("rocketmq_ha_required_replicas")), "2");
   const std::string replica = "replica=\"10.0.0.2\"";
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_acked_offset", replica)), end);
   EXPECT_EQ(Value(page, Series("rocketmq_ha_replica_lag_bytes", replica)), "0");
@@ -217,6 +217,7 @@ TEST_F(BrokerMetricsTest, Readiness_LaggingSlaveAndStoppingMaster_AreNotReady) {
   NamesrvProcess namesrv(scheduler_, network_, log_, "10.0.1.1");
   BrokerOptions options = WithExporter();
   options.namesrv_addr = "10.0.1.1:9876";
+  options.broker_role = BrokerRole::kAsyncMaster;
   options.ha_flow_control_enable = true;
   options.max_ha_transfer_byte_in_second = 65'536;
   Start(options);
@@ -376,12 +377,12 @@ TEST_F(BrokerMetricsTest, FailedSync_ShowsInMetrics) {
 
 TEST_F(BrokerMetricsTest, SendFailures_CountUnconfirmedSends_ButNotAClientsMistakes) {
   BrokerOptions options = WithExporter();
-  options.broker_role = BrokerRole::kSyncMaster;
+  options.in_sync_replicas = 2;
   Start(options);
   ASSERT_EQ(Send({.body = ""}).code, ResponseCode::kSystemError);
   ASSERT_EQ(Send({.topic = "not valid"}).code, ResponseCode::kInvalidParameter);
   EXPECT_EQ(Value(Get(), Series("rocketmq_broker_send_failures_total")), "0");
-  ASSERT_EQ(Send().code, ResponseCode::kSlaveNotAvailable);
+  ASSERT_EQ(Send().code, ResponseCode::kServiceNotAvailable);
   EXPECT_EQ(Value(Get(), Series("rocketmq_broker_send_failures_total")), "1");
   EXPECT_EQ(Value(Get(), Series("rocketmq_ha_required_replicas")), "2");
 }

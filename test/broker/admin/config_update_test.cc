@@ -109,12 +109,12 @@ class ReadOnlyConfigTest : public ConfigUpdateTest {
 TEST_F(ReadOnlyConfigTest, Update_OtherLinesAreEdited_SurvivesARestart) {
   StartWith("fileReservedTime=1\n");
   EXPECT_EQ(Update("fileReservedTime=2\nbrokerPermission=4\n"), "");
-  EXPECT_EQ(Update("brokerRole=SYNC_MASTER\n"), "");
+  EXPECT_EQ(Update("brokerRole=ASYNC_MASTER\n"), "");
   EXPECT_TRUE(Unsaved().settings.empty());
   RestartWith("deleteWhen=05\nfileReservedTime = 1\n");
   EXPECT_TRUE(HasSetting("fileReservedTime=2"));
   EXPECT_TRUE(HasSetting("brokerPermission=4"));
-  EXPECT_TRUE(HasSetting("brokerRole=SYNC_MASTER"));
+  EXPECT_TRUE(HasSetting("brokerRole=ASYNC_MASTER"));
 }
 
 TEST_F(ReadOnlyConfigTest, Update_SameKeyIsEdited_IsDiscardedPermanently) {

@@ -127,6 +127,8 @@ TEST(BrokerOptionsTest, ResolveDefaults_AppliesOrbitmqSpecificValues) {
   ASSERT_TRUE(ResolveDefaults({.host_name = "h", .ip = "10.0.0.1"}, options).ok());
   EXPECT_EQ(options.store_path_root_dir, "./data");
   EXPECT_EQ(options.register_name_server_period, Millis(10'000));
+  EXPECT_EQ(InSyncReplicas(options), 1);
+  options.second_copy = SecondCopy::kKnownToBroker;
   EXPECT_EQ(InSyncReplicas(options), 2);
   options.in_sync_replicas = 1;
   EXPECT_EQ(InSyncReplicas(options), 1);

@@ -76,18 +76,32 @@ TEST_F(AckGateTest, Send_ReplicationTimesOut_IsRetriableAndMaybePersisted) {
   EXPECT_EQ(status.persisted(), Persisted::kMaybe);
 }
 
-TEST_F(AckGateTest, Send_WithWaitFalse_DoesNotWaitForReplication) {
+TEST_F(AckGateTest, Send_WithWaitFalse_WaitsForReplication) {
+  Depose();
+  EXPECT_NE(CallOldMaster(SendRequest(Code::kSendMessage, "WAIT\001false\002")).code, 0);
+}
+
+TEST_F(AckGateTest, Send_WithWaitFalseAndTheOption_DoesNotWaitForReplication) {
+  CallOk(net::BareRequest(Code::kUpdateBrokerConfig, "sendWithoutWaitEnable=true"));
   Depose();
   EXPECT_EQ(CallOldMaster(SendRequest(Code::kSendMessage, "WAIT\001false\002")).code, 0);
+}
+
+TEST_F(AckGateTest, Trace_WithWaitFalse_DoesNotWaitForReplication) {
+  proto::Command trace = SendRequest(Code::kSendMessage, "WAIT\001false\002");
+  trace.ext.Set("producerGroup", "_INNER_TRACE_PRODUCER-shop-PRODUCE-1");
+  Depose();
+  EXPECT_EQ(CallOldMaster(trace).code, 0);
 }
 
 // Clients send to the retry topic when a send-back fails. The broker sets WAIT=false on retried messages.
 TEST_F(AckGateTest, SendToARetryTopic_IgnoresWaitFalse) {
   proto::Command retry = SendRequest(Code::kSendMessage, "WAIT\001false\002");
   retry.ext.Set("topic", "%RETRY%G");
+  CallOk(net::BareRequest(Code::kUpdateBrokerConfig, "sendWithoutWaitEnable=true"));
   CallOk(retry);
   Depose();
-  EXPECT_EQ(CallOldMaster(retry).code, ResponseCode::kSystemError);
+  EXPECT_NE(CallOldMaster(retry).code, 0);
 }
 
 TEST_F(AckGateTest, Commit_ReplicationTimesOut_StoresOneCopy) {

@@ -10,6 +10,15 @@ namespace {
 
 class OffsetFenceTest : public RoleChangeTest {
  protected:
+  // Under SYNC_FLUSH, a power loss takes nothing that consumers have seen.
+  static BrokerOptions Options() {
+    BrokerOptions options = BrokerFixture::Options();
+    options.flush_disk_type = store::FlushMode::kAsync;
+    return options;
+  }
+  void Start(BrokerOptions options = Options()) { BrokerFixture::Start(std::move(options)); }
+  Status TryStart(BrokerOptions options = Options()) { return BrokerFixture::TryStart(std::move(options)); }
+
   // The queue has 10 messages at the crash, and G has committed 3. It has 20 when the consumers return.
   void CrashAndGrow(sim::SimEnv::Loss loss = sim::SimEnv::Loss::kPower,
                     const std::function<void()>& while_down = {}) {
@@ -190,6 +199,7 @@ TEST_F(OffsetFenceTest, StartedAsASlaveInBetween_SetsFences) {
     Run(seconds(5));
     Crash();
     StartProcess();
+    ASSERT_TRUE(broker_env_->files().Remove("/data/orbitmq/second_copy").ok()) << "it has no other replica";
   });
   EXPECT_EQ(ResumesAt(15), 3);
 }

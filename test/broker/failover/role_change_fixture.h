@@ -64,17 +64,20 @@ class RoleChangeTest : public StandbyTest {
   void StartSlaveLaggingBehindDelayedDelivery() {
     BrokerOptions master = Master();
     master.broker_role = BrokerRole::kSyncMaster;
+    master.enable_auto_in_sync_replicas = true;
     master.ha_flow_control_enable = true;
     master.max_ha_transfer_byte_in_second = 65'536;
     Start(master);
     ASSERT_EQ(CreateTopic("T", 1).code, ResponseCode::kSuccess);
     StartSlave();
-    ASSERT_TRUE(Eventually([&] { return SendAt(kMaster, {.topic = "Other"}) == ResponseCode::kSuccess; }));
+    ASSERT_EQ(SendAt(kMaster, {.topic = "Other"}), ResponseCode::kSuccess);
+    ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0, "Other") == 1; }));
     ASSERT_EQ(SendAt(kMaster, Delayed(3)), ResponseCode::kSuccess);
     StopSlave();
+    Run(milliseconds(100));
     const std::string filler(50'000, 'x');
     for (int i = 0; i < 60; ++i) {
-      ASSERT_EQ(SendAt(kMaster, {.topic = "Other", .body = filler}), ResponseCode::kSlaveNotAvailable);
+      ASSERT_EQ(SendAt(kMaster, {.topic = "Other", .body = filler}), ResponseCode::kSuccess);
     }
     ASSERT_TRUE(Eventually([&] { return DelayOffsetAt(kMaster, 3) == 1; }));
     StartSlave();

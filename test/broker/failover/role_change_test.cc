@@ -48,28 +48,24 @@ TEST_F(RoleChangeTest, Switch_LastMomentChanges_ReachTheNewMaster) {
 }
 
 // The message is stored, and flushed under SYNC_FLUSH. Only its replication is unconfirmed.
-TEST_F(RoleChangeTest, Demote_SendWaitingForTheSlave_ReturnsFlushSlaveTimeoutWithOffset) {
+TEST_F(RoleChangeTest, Demote_SendWaitingForTheSlave_HasAnUnknownOutcome) {
   for (const auto flush : {store::FlushMode::kSync, store::FlushMode::kAsync}) {
     BrokerOptions options = Master();
     options.broker_role = BrokerRole::kSyncMaster;
+    options.in_sync_replicas = 2;
     options.flush_disk_type = flush;
     options.slave_timeout = seconds(60);
     Start(options);
     StartSlave();
     ASSERT_TRUE(Eventually([&] { return IsReplicating(kSlave); }));
     ASSERT_TRUE(Eventually([&] { return Send().code == ResponseCode::kSuccess; }));
-    const int64_t end = MaxOffsetAt(kMaster, 0);
     network_.Block(kSlaveIp, kBrokerIp);
     const auto waiting = caller_->CallAsync(SendRequest({.body = "open"}), seconds(10));
     Run(milliseconds(300));
     ASSERT_FALSE(waiting->has_value());
     ASSERT_EQ(UpdateConfig(kMaster, kBecomeSlave).code, ResponseCode::kSuccess);
     ASSERT_TRUE(waiting->has_value());
-    EXPECT_EQ((*waiting)->code, ResponseCode::kFlushSlaveTimeout) << (*waiting)->remark;
-    const auto header = proto::DecodeHeader<proto::SendMessageResponseHeader>(**waiting);
-    ASSERT_TRUE(header.ok()) << header.status().ToString();
-    EXPECT_EQ(header->queue_offset, end);
-    EXPECT_FALSE(header->msg_id.empty());
+    EXPECT_EQ((*waiting)->code, ResponseCode::kSystemError) << (*waiting)->remark;
     EXPECT_EQ(BodiesAt(kMaster, "T").back(), "open");
     network_.RemoveAllFaults();
     StopSlave();
@@ -409,13 +405,13 @@ TEST_F(RoleChangeTest, SyncMaster_ReplicaRequirementsChangeAtRunTime) {
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
   // No slave is connected.
   ASSERT_EQ(UpdateConfig(kMaster, "brokerRole=SYNC_MASTER\n").code, ResponseCode::kSuccess);
-  EXPECT_EQ(Send().code, ResponseCode::kSlaveNotAvailable);
+  EXPECT_EQ(Send().code, ResponseCode::kSuccess) << "the group has never had a slave";
   ASSERT_EQ(UpdateConfig(kMaster, "inSyncReplicas=1\n").code, ResponseCode::kSuccess);
   EXPECT_EQ(Send().code, ResponseCode::kSuccess);
   ASSERT_EQ(UpdateConfig(kMaster, "inSyncReplicas=2\n").code, ResponseCode::kSuccess);
-  EXPECT_EQ(Send().code, ResponseCode::kSlaveNotAvailable);
+  EXPECT_TRUE(Send().remark.ends_with("lower inSyncReplicas"));
   ASSERT_EQ(UpdateConfig(kMaster, "minInSyncReplicas=2\n").code, ResponseCode::kSuccess);
-  EXPECT_EQ(Send().code, ResponseCode::kSystemError) << "nothing is written";
+  EXPECT_TRUE(Send().remark.ends_with("lower minInSyncReplicas"));
   ASSERT_EQ(UpdateConfig(kMaster, "minInSyncReplicas=1\nbrokerRole=ASYNC_MASTER\n").code,
             ResponseCode::kSuccess);
   EXPECT_EQ(Send().code, ResponseCode::kSuccess);

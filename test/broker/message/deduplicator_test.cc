@@ -234,20 +234,22 @@ TEST_F(DedupTest, OriginalStaysUnindexed_RetryIsRejectedAsBusy) {
   EXPECT_EQ(Stored(), Texts{"a"});
 }
 
-TEST_F(DedupTest, OriginalIsNotReplicated_RetryGetsTheSameWarning) {
+TEST_F(DedupTest, OriginalIsNotReplicated_RetryIsNoSuccess) {
   BrokerOptions options = Options();
-  options.broker_role = BrokerRole::kSyncMaster;
+  options.in_sync_replicas = 2;
   Open(options);
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(Send(Message("a")).code, ResponseCode::kSlaveNotAvailable);
+  caller_->Oneway(SendRequest(Message("a")));
+  Run(std::chrono::seconds(1));
+  EXPECT_NE(Send(Message("a")).code, ResponseCode::kSuccess);
   EXPECT_EQ(Stored(), Texts{"a"});
 }
 
 TEST_F(DedupTest, RejectedSend_DoesNotSuppressItsRetry) {
   BrokerOptions options = Options();
-  options.broker_role = BrokerRole::kSyncMaster;
+  options.send_without_wait_enable = true;
   options.min_in_sync_replicas = 2;
   Open(options);
-  ASSERT_EQ(Send(Message("a")).code, ResponseCode::kSystemError);
+  ASSERT_EQ(Send(Message("a")).code, ResponseCode::kServiceNotAvailable);
   EXPECT_EQ(Send(Message("a", Property(property::kWaitStoreMsgOk, "false"))).code, ResponseCode::kSuccess);
   EXPECT_EQ(Stored(), Texts{"a"});
 }

@@ -31,6 +31,7 @@ inline BrokerOptions OptionsFor(BrokerRole role) {
   BrokerOptions options;
   options.broker_name = "b0";
   options.broker_role = role;
+  options.written.insert("brokerRole");
   options.broker_id = role == BrokerRole::kSlave ? 1 : 0;
   options.broker_ip1 = role == BrokerRole::kSlave ? kSlaveIp : kBrokerIp;
   options.listen_port = kBrokerPort;
@@ -112,7 +113,7 @@ class HaTest : public testing::Test {
   void SendMany(int count, size_t bytes = 1000) {
     for (int i = 0; i < count; ++i) {
       const int32_t code = Send(StrCat(++sent_, std::string(bytes, 'x'))).code;
-      ASSERT_TRUE(code == ResponseCode::kSuccess || code == ResponseCode::kSlaveNotAvailable) << code;
+      ASSERT_EQ(code, ResponseCode::kSuccess);
     }
   }
   // Replicates `common` messages to both brokers, then stops the slave.

@@ -104,6 +104,9 @@ class ChunkRecorder final : public ConnectionEvents {
                              connection_->Write({Bytes(EncodeHaReport(from))});
                            });
   }
+  void Acknowledge(LogOffset offset) {
+    loop_->Post([this, offset] { connection_->Write({Bytes(EncodeHaReport(offset))}); });
+  }
   size_t OnInput(std::string_view input) override {
     size_t used = 0;
     while (input.size() - used >= kHaHeaderBytes) {
@@ -163,7 +166,7 @@ TEST_F(HaTest, Reader_CanFetchASlavesLog_AndDoesNotCountAsAReplica) {
   Run(seconds(1));
   EXPECT_EQ(StatusOf(kBrokerIp).in_sync_slave_nums, 0);
   EXPECT_TRUE(StatusOf(kBrokerIp).ha_connection_info.empty());
-  EXPECT_EQ(Send("kept").code, ResponseCode::kSlaveNotAvailable);
+  EXPECT_EQ(Send("kept").code, ResponseCode::kSuccess) << "a reader is not a second replica";
   slave_.Start(OptionsFor(BrokerRole::kSlave));
   AwaitCaughtUp();
   ChunkRecorder reader(scheduler_, network_, client_host_, log_, kSlaveIp);
@@ -227,9 +230,25 @@ TEST_F(HaTest, DefaultHaPortInUse_OnlyAnAsyncMasterStarts) {
   EXPECT_TRUE(scheduler_.RunUntil(scheduler_.now() + seconds(15), [&] { return stopped; }));
 }
 
-TEST_F(HaTest, SyncMaster_WithoutSlave_ReturnsSlaveNotAvailableAndKeepsTheMessage) {
+TEST_F(HaTest, SyncMaster_BeforeItsFirstSlave_AcknowledgesAlone) {
   master_.Start(OptionsFor(BrokerRole::kSyncMaster));
-  EXPECT_EQ(Send("kept").code, ResponseCode::kSlaveNotAvailable);
+  EXPECT_EQ(Send("kept").code, ResponseCode::kSuccess);
+  EXPECT_EQ(QueueMaxOffset(kBrokerIp), 1);
+}
+
+TEST_F(HaTest, SyncMaster_SlaveAcknowledgesPartOfARecord_DeliversItWithTheRest) {
+  master_.Start(OptionsFor(BrokerRole::kSyncMaster));
+  ChunkRecorder slave(scheduler_, network_, client_host_, log_);
+  slave.RequestFrom({0});
+  Run(seconds(1));
+  ASSERT_EQ(Send("late").code, ResponseCode::kSystemError);
+  for (const int64_t part : {3, 25}) {
+    slave.Acknowledge({part});
+    Run(milliseconds(100));
+    EXPECT_LE(QueueMaxOffset(kBrokerIp), 0);
+  }
+  slave.Acknowledge({StatusOf(kBrokerIp).master_commit_log_max_offset});
+  Run(milliseconds(100));
   EXPECT_EQ(QueueMaxOffset(kBrokerIp), 1);
 }
 
@@ -238,7 +257,7 @@ TEST_F(HaTest, SyncMaster_MinInSync_RejectsBeforeWriting) {
   options.min_in_sync_replicas = 2;
   master_.Start(options);
   const auto reply = Send("not stored");
-  EXPECT_EQ(reply.code, ResponseCode::kSystemError);
+  EXPECT_EQ(reply.code, ResponseCode::kServiceNotAvailable);
   EXPECT_NE(reply.remark.find("in-sync replicas not enough"), std::string::npos) << reply.remark;
   EXPECT_LE(QueueMaxOffset(kBrokerIp), 0);
 }
@@ -249,7 +268,7 @@ TEST_F(HaTest, SyncMaster_UnresponsiveSlave_TimesOutAndKeepsTheMessage) {
   Run(seconds(1));
   EXPECT_EQ(Send("first").code, ResponseCode::kSuccess);
   network_.Block(kSlaveIp, kBrokerIp);
-  EXPECT_EQ(Send("second").code, ResponseCode::kFlushSlaveTimeout);
+  EXPECT_EQ(Send("second").code, ResponseCode::kSystemError);
   network_.RemoveAllFaults();
   AwaitCaughtUp();
   EXPECT_EQ(Send("third").code, ResponseCode::kSuccess);
@@ -288,7 +307,7 @@ TEST_F(HaTest, AllAck_WaitsForEveryCaughtUpSlave_ButNotForALaggingOne) {
   EXPECT_EQ(Send("both have it").code, ResponseCode::kSuccess);
   // One slave would satisfy inSyncReplicas.
   network_.Block("10.0.0.3", kBrokerIp);
-  EXPECT_EQ(Send("one has it").code, ResponseCode::kFlushSlaveTimeout);
+  EXPECT_EQ(Send("one has it").code, ResponseCode::kSystemError);
   Run(seconds(5));
   EXPECT_TRUE(Logged("a slave has not caught up for haMaxTimeSlaveNotCatchup"));
   EXPECT_EQ(Send("one is enough now").code, ResponseCode::kSuccess);
@@ -298,13 +317,13 @@ TEST_F(HaTest, AllAck_WaitsForEveryCaughtUpSlave_ButNotForALaggingOne) {
     Run(milliseconds(200));
   }
   network_.Block("10.0.0.3", kBrokerIp);
-  EXPECT_EQ(Send("it is waited for again").code, ResponseCode::kFlushSlaveTimeout);
+  EXPECT_EQ(Send("it is waited for again").code, ResponseCode::kSystemError);
   network_.RemoveAllFaults();
   // With no slaves at all, inSyncReplicas still applies.
   second.Kill(sim::SimEnv::Loss::kProcess);
   slave_.Kill(sim::SimEnv::Loss::kProcess);
   Run(seconds(3));
-  EXPECT_EQ(Send("kept").code, ResponseCode::kSlaveNotAvailable);
+  EXPECT_EQ(Send("rejected").code, ResponseCode::kServiceNotAvailable);
 }
 
 TEST_F(HaTest, Master_KilledWhileShutdownWaitsForSlaves_Recovers) {

@@ -34,8 +34,8 @@ class MinInSyncTest : public ControllerModeTest {
   sim::BrokerNode* last_ = nullptr;
 };
 
-TEST_F(MinInSyncTest, Default_RaisedToTwoWithThreeReplicas_SurvivesFailoverAndRestarts) {
-  EXPECT_TRUE(world_.log.Has("raising the default of minInSyncReplicas"));
+TEST_F(MinInSyncTest, Default_RaisedToTwo_SurvivesFailoverAndRestarts) {
+  EXPECT_TRUE(world_.log.Has("by default, sends need two copies"));
   LeaveOneBroker();
   EXPECT_EQ(Send(*last_, 1), 0);
   KillAll();
@@ -47,23 +47,64 @@ TEST_F(MinInSyncTest, Default_RaisedToTwoWithThreeReplicas_SurvivesFailoverAndRe
   EXPECT_EQ(Send(*last_, 1), 0);
 }
 
-TEST_F(MinInSyncTest, Default_StaysOneWithTwoReplicas_AndExplicitValueIsNotRaised) {
-  RestoreDisk(controller_, backup_);
-  for (auto& broker : brokers_) RestoreDisk(*broker, backup_);
+// A new group that has only its first replica.
+class GrowingGroupTest : public MinInSyncTest {
+ protected:
+  GrowingGroupTest() {
+    RestoreDisk(controller_, backup_);
+    for (auto& broker : brokers_) RestoreDisk(*broker, backup_);
+    controller_.Start();
+    master_.Start();
+    RunSeconds(4);
+  }
+  BrokerId AddAndLoseSecondReplica() {
+    brokers_[1]->Start();
+    RunSeconds(4);
+    const BrokerId id = Slave().broker_id;
+    Kill(*brokers_[1]);
+    RunSeconds(4);
+    return id;
+  }
+
+  sim::BrokerNode& master_ = *brokers_[0];
+};
+
+TEST_F(GrowingGroupTest, FromOneReplicaToThree_NoSendFails) {
+  for (size_t count = 2; count <= 3; ++count) {
+    brokers_[count - 1]->Start();
+    for (const MonoTime end = world_.scheduler.now() + Millis(2000); world_.scheduler.now() < end;) {
+      ASSERT_EQ(Send(master_, 1), 1);
+    }
+    EXPECT_EQ(GroupState().in_sync_replicas.size(), count);
+  }
+}
+
+TEST_F(GrowingGroupTest, SecondReplicaIsDown_SendsAreRejectedAcrossRestarts_UntilItIsRemoved) {
+  ASSERT_EQ(Send(master_, 1), 1);
+  const BrokerId second = AddAndLoseSecondReplica();
+  KillAll();
   controller_.Start();
-  brokers_[0]->Start();
-  brokers_[1]->Start();
-  RunSeconds(4);
-  Kill(Master());
-  RunSeconds(2);
-  sim::BrokerNode& master = Master();
-  EXPECT_EQ(Send(master, 1), 1);
-  ASSERT_EQ(UpdateConfig(master, "minInSyncReplicas=1"), 0);
-  for (auto& broker : brokers_) broker->Start();
-  RunSeconds(4);
-  ASSERT_EQ(GroupState().in_sync_replicas.size(), 3U);
-  EXPECT_TRUE(EffectiveMinIs(master, 1));
-  EXPECT_TRUE(EffectiveMinIs(*brokers_[2], 2));
+  master_.Start();
+  RunSeconds(6);
+  const int64_t end = LogEnd(master_);
+  ASSERT_EQ(UpdateConfig(master_, "totalReplicas=1"), 0);
+  sim::SentMessage message;
+  message.body_bytes = 100;
+  const proto::Command reply = Call(master_.address(), sim::NumberedSend(1, "T", message));
+  EXPECT_EQ(reply.code, proto::ResponseCode::kServiceNotAvailable);
+  EXPECT_TRUE(reply.remark.ends_with("mqadmin cleanBrokerMetadata")) << reply.remark;
+  EXPECT_EQ(LogEnd(master_), end);
+  const proto::CleanControllerBrokerDataRequestHeader remove{"sim", "b0", StrCat(second)};
+  ASSERT_EQ(CallForCode(at_controller_, Code::kCleanBrokerData, remove), 0);
+  RunSeconds(3);
+  EXPECT_EQ(Send(master_, 1), 1);
+}
+
+TEST_F(GrowingGroupTest, WrittenMinimum_IsNotRaised) {
+  ASSERT_EQ(UpdateConfig(master_, "minInSyncReplicas=1"), 0);
+  AddAndLoseSecondReplica();
+  EXPECT_TRUE(EffectiveMinIs(master_, 1));
+  EXPECT_EQ(Send(master_, 1), 1);
 }
 
 TEST_F(MinInSyncTest, LastMasterNeverReturns_MostRecentlyInSyncReplicaIsElected) {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// A SYNC_MASTER without a controller whose slave is down. Sends keep Apache's warning status; requests whose
-// reply has no such status fail.
+// A master without a controller whose slave is down or stalled.
 #include <string>
 #include <utility>
 
-#include "common/message/message_id.h"
+#include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/headers/pop.h"
 #include "test/broker/broker_fixture.h"
@@ -15,15 +14,124 @@ namespace {
 
 using proto::ResponseCode;
 
-class MissingSlaveTest : public BrokerFixture {
+class MissingSlaveTest : public StandbyTest {
  protected:
   void SetUp() override {
-    BrokerOptions options = Options();
-    options.broker_role = BrokerRole::kSyncMaster;
-    Start(std::move(options));
-    ASSERT_EQ(Send().code, ResponseCode::kSlaveNotAvailable);
+    Start(DefaultMaster());
+    StartSlave();
+    ASSERT_TRUE(Eventually([&] { return Logged("the group has a second replica") && SlaveIsInSync(); }));
+    ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+    const SendArguments delayed{.topic = "Later",
+                                .properties =
+                                    "DELAY\001"
+                                    "3\002"};
+    ASSERT_EQ(Send(delayed).code, ResponseCode::kSuccess);
+    StopSlave();
+    Run(seconds(1));
+  }
+  bool SlaveIsInSync() {
+    return BodyOf<proto::HARuntimeInfo>(caller_->CallWithoutHeader(RequestCode::kGetBrokerHaStatus))
+               .in_sync_slave_nums == 1;
+  }
+  proto::Command Update(std::string settings) {
+    return caller_->CallWithoutHeader(RequestCode::kUpdateBrokerConfig, std::move(settings));
   }
 };
+
+TEST_F(MissingSlaveTest, Send_IsRejectedWithTheRemedy_AndStoresNothing) {
+  for (const char* properties : {"", "WAIT\001false\002"}) {
+    const proto::Command reply = Send({.properties = properties});
+    EXPECT_EQ(reply.code, ResponseCode::kServiceNotAvailable);
+    EXPECT_TRUE(reply.remark.ends_with("updateBrokerConfig -b 10.0.0.1:10911 -k totalReplicas -v 1"))
+        << reply.remark;
+  }
+  EXPECT_EQ(PullAll("T").size(), 1U);
+}
+
+TEST_F(MissingSlaveTest, OneWaySend_IsStored) {
+  caller_->Oneway(SendRequest({}));
+  Run(seconds(1));
+  EXPECT_EQ(PullAll("T").size(), 2U);
+}
+
+TEST_F(MissingSlaveTest, PowerLoss_DoesNotForgetTheSlave_WhoseReturnEndsTheRejections) {
+  Crash(sim::SimEnv::Loss::kPower);
+  Start(DefaultMaster());
+  Run(seconds(5));
+  EXPECT_TRUE(Send().remark.starts_with("in-sync replicas not enough"));
+  StartSlave();
+  EXPECT_TRUE(Eventually([&] { return Send().code == ResponseCode::kSuccess; }));
+}
+
+TEST_F(MissingSlaveTest, RemovedSlave_IsNotAwaited_UntilAnotherIsInSync) {
+  ASSERT_EQ(Update("totalReplicas=1").code, ResponseCode::kSuccess);
+  EXPECT_EQ(Send().code, ResponseCode::kSuccess);
+  Crash(sim::SimEnv::Loss::kPower);
+  Start(DefaultMaster());
+  Run(seconds(5));
+  EXPECT_EQ(Send().code, ResponseCode::kSuccess);
+  StartSlave();
+  ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0) == 3; }));
+  EXPECT_NE(Update("totalReplicas=1").remark.find("stop the slave"), std::string::npos);
+  StopSlave();
+  Run(seconds(1));
+  EXPECT_EQ(Send().code, ResponseCode::kServiceNotAvailable);
+}
+
+TEST_F(MissingSlaveTest, PromotedSlave_NeedsASecondCopyToo) {
+  StartSlave();
+  ASSERT_TRUE(Eventually([&] { return SlaveIsInSync(); }));
+  StopSlave();
+  Stop();
+  BrokerOptions promoted = DefaultMaster();
+  promoted.broker_ip1 = kSlaveIp;
+  StartSlave(promoted);
+  Run(seconds(5));
+  EXPECT_TRUE(CallSlave(SendRequest({})).remark.starts_with("in-sync replicas not enough"));
+}
+
+class SingleCopySettingTest : public MissingSlaveTest, public testing::WithParamInterface<const char*> {};
+INSTANTIATE_TEST_SUITE_P(Settings, SingleCopySettingTest,
+                         testing::Values("brokerRole=ASYNC_MASTER", "minInSyncReplicas=1", "inSyncReplicas=1",
+                                         "enableAutoInSyncReplicas=true"));
+
+TEST_P(SingleCopySettingTest, WrittenSetting_IsObeyed) {
+  ASSERT_EQ(Update(GetParam()).code, ResponseCode::kSuccess);
+  EXPECT_EQ(Send().code, ResponseCode::kSuccess);
+}
+
+// Each slave has to copy a backlog slowly, and would time out the sends if they waited for it meanwhile.
+TEST_F(StandbyTest, GroupGrowsFromOneReplicaToThree_NoSendFails) {
+  BrokerOptions master = DefaultMaster();
+  master.ha_flow_control_enable = true;
+  master.max_ha_transfer_byte_in_second = 65'536;
+  Start(master);
+  Run(seconds(1));
+  for (int i = 0; i < 10; ++i)
+    ASSERT_EQ(Send({.body = std::string(60'000, 'x')}).code, ResponseCode::kSuccess);
+  const auto send_for_20_seconds = [this] {
+    for (int i = 0; i < 400; ++i) {
+      ASSERT_EQ(Send().code, ResponseCode::kSuccess);
+      Run(milliseconds(50));
+    }
+  };
+  StartSlave();
+  send_for_20_seconds();
+  sim::SimHost host{"third", "10.0.0.4", 5, {}};
+  sim::SimEnv env(scheduler_, network_, host, log_);
+  BrokerOptions options = Slave();
+  options.broker_ip1 = host.ip;
+  options.broker_id = 2;
+  auto third = Broker::Start(env, options).value();
+  send_for_20_seconds();
+  const auto status =
+      BodyOf<proto::HARuntimeInfo>(caller_->CallWithoutHeader(RequestCode::kGetBrokerHaStatus));
+  EXPECT_EQ(status.in_sync_slave_nums, 2);
+  EXPECT_EQ(status.in_sync_replicas_wanted, 2);
+  env.MarkKilled();
+  third.reset();
+  env.FinishKill(sim::SimEnv::Loss::kProcess);
+}
 
 TEST_F(MissingSlaveTest, SendBack_FailsAndStoresNothing) {
   EXPECT_EQ(SendBack(PullAll("T").at(0).log_offset, -1).code, ResponseCode::kSystemError);
@@ -46,26 +154,24 @@ TEST_F(MissingSlaveTest, Pop_Succeeds_ButItsAckFailsEachTime) {
 }
 
 TEST_F(MissingSlaveTest, DelayedMessage_IsDeliveredOnce) {
-  Send({.topic = "Later",
-        .properties = "DELAY\001"
-                      "1\002"});
   Run(std::chrono::seconds(20));
   EXPECT_EQ(PullAll("Later").size(), 1U);
 }
 
-// A SYNC_MASTER whose slave is connected but receives nothing.
+// A master whose slave is connected but receives nothing.
 class StalledSlaveTest : public StandbyTest {
  protected:
   void SetUp() override {
-    BrokerOptions master = Master();
-    master.broker_role = BrokerRole::kSyncMaster;
+    BrokerOptions master = DefaultMaster();
     master.ha_housekeeping_interval = std::chrono::seconds(60);
     Start(master);
     StartSlave();
-    ASSERT_TRUE(Eventually([&] { return Send({.topic = "Other"}).code == ResponseCode::kSuccess; }));
+    Run(seconds(1));
+    ASSERT_EQ(Send({.topic = "Other"}).code, ResponseCode::kSuccess);
+    ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0, "Other") == 1; }));
     ASSERT_EQ(Send().code, ResponseCode::kSuccess);
     network_.Block(kMaster.host, kSlave.host);
-    ASSERT_EQ(Send().code, ResponseCode::kFlushSlaveTimeout);
+    ASSERT_EQ(caller_->Call(SendRequest({}), seconds(4)).code, ResponseCode::kSystemError);
     ASSERT_EQ(PullAll("T").size(), 1U) << "a forced switch would give the second offset to another message";
   }
 };
@@ -77,8 +183,10 @@ TEST_F(StalledSlaveTest, SlaveCatchesUp_MessageIsDelivered) {
 }
 
 TEST_F(StalledSlaveTest, RecordThatWaitsForTheSlave_IsFoundByItsLogOffset) {
-  const auto sent = proto::DecodeHeader<proto::SendMessageResponseHeader>(Send()).value();
-  const proto::ViewMessageRequestHeader view{"T", DecodeOffsetMessageId(sent.msg_id)->log_offset.value};
+  const auto status =
+      BodyOf<proto::HARuntimeInfo>(caller_->CallWithoutHeader(RequestCode::kGetBrokerHaStatus));
+  ASSERT_EQ(caller_->Call(SendRequest({}), seconds(4)).code, ResponseCode::kSystemError);
+  const proto::ViewMessageRequestHeader view{"T", status.master_commit_log_max_offset};
   EXPECT_EQ(caller_->Call(proto::RequestCode::kViewMessageById, view).code, ResponseCode::kSuccess);
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// FLUSH_DISK_TIMEOUT on a stalled disk. Runs on real threads, because in the simulator a blocked sync would
+// Sends to a stalled disk. Runs on real threads, because in the simulator a blocked sync would
 // also block all other work.
 #include <future>
 #include <thread>
@@ -9,7 +9,6 @@
 #include "broker/broker.h"
 #include "common/env/log.h"
 #include "common/message/message_codec.h"
-#include "common/message/message_id.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/rpc_client.h"
@@ -63,7 +62,6 @@ class FlushTimeoutTest : public testing::Test {
     options.max_hash_slot_num = 1000;
     options.max_index_num = 4000;
     options.tls.mode = net::TlsMode::kDisabled;
-    options.flush_disk_type = store::FlushMode::kSync;
     options.sync_flush_timeout = std::chrono::milliseconds(300);
     options.wait_time_in_send_queue = seconds(60);  // Avoids rejections on a busy test machine.
     return options;
@@ -77,19 +75,22 @@ class FlushTimeoutTest : public testing::Test {
     EXPECT_TRUE(reply.ok()) << reply.status().ToString();
     return reply.ok() ? *std::move(reply) : Command{};
   }
-  Command Send(std::string body) {
+  Command Send(std::string body, std::string properties = {}) {
     proto::SendMessageRequestHeader header;
     header.producer_group = "P";
     header.topic = "T";
     header.default_topic = "TBW102";
     header.default_topic_queue_nums = 4;
+    header.properties = std::move(properties);
     Command request = proto::MakeRequest(RequestCode::kSendMessage, header);
     request.body.emplace_back(std::move(body));
     return Call(std::move(request));
   }
   // On a busy test machine any flush may exceed the timeout. The message is stored regardless.
-  static bool Stored(const Command& reply) {
-    return reply.code == ResponseCode::kSuccess || reply.code == ResponseCode::kFlushDiskTimeout;
+  static bool Stored(const Command& reply) { return reply.code == ResponseCode::kSuccess || TimedOut(reply); }
+  static bool TimedOut(const Command& reply) {
+    return reply.code == ResponseCode::kSystemError &&
+           reply.remark.find("syncFlushTimeout") != std::string::npos;
   }
   // With `wait`, long-polls until a message is available.
   Command Pull(int64_t offset, bool wait) {
@@ -123,17 +124,13 @@ class FlushTimeoutTest : public testing::Test {
   std::unique_ptr<Broker> broker_;
 };
 
-// The producer receives FLUSH_DISK_TIMEOUT with the full response header of a stored message. The message
-// becomes visible to consumers only after it is flushed.
-TEST_F(FlushTimeoutTest, StalledSync_ReturnsFlushDiskTimeoutAndKeepsTheMessage) {
+// The message becomes visible to consumers only after it is flushed.
+TEST_F(FlushTimeoutTest, StalledSync_IsAnUnknownOutcomeAndKeepsTheMessage) {
   ASSERT_TRUE(Stored(Send("before")));
   hold_.Hold();
-  const Command late = Send("late");
-  EXPECT_EQ(late.code, ResponseCode::kFlushDiskTimeout) << late.remark;
-  const auto header = proto::DecodeHeader<proto::SendMessageResponseHeader>(late);
-  ASSERT_TRUE(header.ok()) << header.status().ToString();
-  EXPECT_EQ(header->queue_id, 0);
-  EXPECT_EQ(header->queue_offset, 1);
+  const Command late = Send("late", "WAIT\001false\002");
+  EXPECT_TRUE(TimedOut(late)) << late.code << " " << late.remark;
+  EXPECT_EQ(proto::StatusFromResponse(late.code, late.remark).persisted(), Persisted::kMaybe);
   EXPECT_EQ(Pull(1, false).code, ResponseCode::kPullNotFound)
       << "the message is visible before it is flushed";
   hold_.Release();
@@ -143,7 +140,6 @@ TEST_F(FlushTimeoutTest, StalledSync_ReturnsFlushDiskTimeoutAndKeepsTheMessage) 
   const auto message = DecodeMessage(body.view(), BodyCheck::kVerifyCrc);
   ASSERT_TRUE(message.ok()) << message.status().ToString();
   EXPECT_EQ(message->body, "late");
-  EXPECT_EQ(DecodeOffsetMessageId(header->msg_id)->log_offset, message->log_offset);
   EXPECT_TRUE(Stored(Send("after"))) << "the broker accepts sends again";
 }
 
@@ -160,7 +156,7 @@ TEST_F(FlushTimeoutTest, StalledSync_UnflushedDataIsNotReplicated) {
   const Endpoint at = (*slave)->local();
   while (MaxOffsetAt(at) < 1) std::this_thread::yield();
   hold_.Hold();
-  EXPECT_EQ(Send("late").code, ResponseCode::kFlushDiskTimeout);
+  EXPECT_TRUE(TimedOut(Send("late")));
   EXPECT_EQ(MaxOffsetAt(at), 1);
   hold_.Release();
   while (MaxOffsetAt(at) < 2) std::this_thread::yield();

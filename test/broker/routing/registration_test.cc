@@ -344,7 +344,7 @@ TEST_F(RegistrationTest, AddressChanged_IsOnlyAdvertisedAndNotSaved) {
 
 TEST_F(RegistrationTest, AddressChanged_BrokerHasReplicas_IsRejected) {
   BrokerOptions options = Options();
-  options.broker_role = BrokerRole::kSyncMaster;
+  options.written.insert("brokerRole");
   Start(options);
   EXPECT_NE(Update("listenPort=32768").remark.find("cannot change while running"), std::string::npos);
   EXPECT_EQ(Update("listenPort=10911").code, ResponseCode::kSuccess);

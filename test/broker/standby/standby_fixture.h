@@ -35,7 +35,14 @@ class StandbyTest : public BrokerFixture {
     StopSlave();
   }
 
+  // Waits for neither the disk nor the slave, so that tests can make them differ.
   static BrokerOptions Master() {
+    BrokerOptions options = DefaultMaster();
+    options.broker_role = BrokerRole::kAsyncMaster;
+    options.flush_disk_type = store::FlushMode::kAsync;
+    return options;
+  }
+  static BrokerOptions DefaultMaster() {
     BrokerOptions options = Options();
     options.namesrv_addr = StrCat(kNamesrvIp, ":9876");
     return options;

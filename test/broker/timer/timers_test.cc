@@ -290,6 +290,7 @@ TEST_F(TimersTest, Stop_DuringABurst_KeepsTheOrderWithoutDuplicates) {
 }
 
 TEST_F(TimersTest, Burst_IsThrottledOnlyWhileAProducerIsBusy) {
+  options_.flush_disk_type = store::FlushMode::kAsync;  // Otherwise this burst would fit in one batch.
   options_.timer_burst_per_second = 64;
   Open();
   const int64_t due = Now() / 1000 * 1000 + 30'500;

@@ -16,6 +16,7 @@ sys.path.insert(1, f'{sys.path[0]}/../..')
 
 from harness import Report, check, servers
 from harness.certificates import make_certificates
+from harness.warning_relay import WarningRelay
 from interop.context import SHORT_DELAYS
 from interop.suite_c_api import Cases, run_concurrently
 
@@ -98,11 +99,14 @@ def tls_settings(work):
 
 
 def without_slave(build, work):
-    conf = DISK | {'brokerRole': 'SYNC_MASTER', 'autoCreateTopicEnable': 'false'}
-    pair = servers.Servers('ours', build, None, work, conf=conf).start()
+    relay = WarningRelay()
+    conf = DISK | {'advertisedPort': relay.port, 'autoCreateTopicEnable': 'false'}
+    pair = servers.Servers('ours', build, None, work, conf=conf)
+    relay.target = pair.broker
     try:
-        Cases(build, pair, work, 'cpp').run_c('without-slave')
+        Cases(build, pair.start(), work, 'cpp').run_c('without-slave')
     finally:
+        relay.close()
         pair.kill()
 
 

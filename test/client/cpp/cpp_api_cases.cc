@@ -512,7 +512,7 @@ void RepeatedShutdown() {
   sender.ExpectShutdownWaits();
 }
 
-// The broker replicates synchronously, has no slave, and creates no topics.
+// The broker answers like Apache's SYNC_MASTER without a slave, and creates no topics.
 void WithoutSlave() {
   MQMessage message(topic, "body");
   THROWS(StartedProducer().send(message),

@@ -285,7 +285,7 @@ TEST_F(GroupRulesTest, Elect_KeepsInSyncOnlyReplicasThatCanFollowImmediately) {
   expected.in_sync_epoch = 8;
   expected.master = 2;
   expected.in_sync = {2, 3};
-  expected.had_three_in_sync = true;
+  expected.needs_two_copies = true;
   EXPECT_TRUE(*Elect(group(), 2) == expected) << "the old master may not have resigned";
   beats_[1].state.resigned_epoch = 5;
   EXPECT_EQ(Elect(group(), 2)->in_sync, (Ids{1, 2, 3}));
@@ -398,6 +398,8 @@ TEST_F(GroupRulesTest, Clean_RemovesOnlyDeadBrokersUnlessForced) {
   record_ = *RemoveBrokers(group(), {"c", "b", " 3 ;"});
   EXPECT_EQ(record_.in_sync, (Ids{1, 2}));
   EXPECT_EQ(record_.epoch, 5);
+  EXPECT_TRUE(RemoveBrokers(group(), {"c", "b", "2", true})->needs_two_copies) << "broker 4 can catch up";
+  EXPECT_FALSE(RemoveBrokers(group(), {"c", "b", "2;4", true})->needs_two_copies);
   record_ = *RemoveBrokers(group(), {"c", "b", "1", true});
   EXPECT_EQ(record_.master, kNoBroker);
   EXPECT_EQ(record_.epoch, 6);

@@ -74,7 +74,7 @@ ElectedGroup& GroupCluster::AddGroup() {
       options.enable_controller_mode = true;
       options.controller_addr = controller_addr_;
       options.min_in_sync_replicas = 2;
-      options.min_in_sync_explicit = true;
+      options.written.insert("minInSyncReplicas");
     }
     options.grpc_server_port = spec_.grpc_port;
     options.access = spec_.access;

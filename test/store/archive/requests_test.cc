@@ -575,7 +575,7 @@ TEST_F(ArchiveRequestsTest, FormatLevelOne_KeepsTheSegmentsUntilItIsRaised) {
 TEST_F(ArchiveRequestsTest, FixedRolesOrAMalformedUrl_AreRejected) {
   StartProcess();
   std::vector<BrokerOptions> invalid(4, options_);
-  invalid[0].broker_role = BrokerRole::kSyncMaster;
+  invalid[0].written.insert("brokerRole");
   invalid[1].broker_role = BrokerRole::kSlave;
   invalid[1].broker_id = 1;
   invalid[2].open_bucket = {};

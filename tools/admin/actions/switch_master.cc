@@ -127,6 +127,7 @@ class MasterSwitch final {
     const Status changed =
         master == nullptr ? TakeOver(target, plan.role) : HandOver(*master, target, plan.role);
     if (!changed.ok()) return {changed};
+    if (plan.continues_alone) RemoveLostMaster(target);
     After(target).id = kMasterId;
     if (master != nullptr) After(*master).id = target.id;
     return Finish();
@@ -196,7 +197,7 @@ class MasterSwitch final {
   }
 
   // Changes the master's role once the slave has caught up. A SYNC_MASTER whose slave is far behind would
-  // respond to sends with SLAVE_NOT_AVAILABLE.
+  // reject sends.
   void ChangeRoleWhenCaughtUp(const ProbedReplica& master, const std::string& role,
                               const ProbedReplica& slave) {
     Status given;
@@ -228,6 +229,19 @@ class MasterSwitch final {
   Status TakeOver(const ProbedReplica& target, const std::string& role) {
     const Status promoted = Promote(target, role);
     return promoted.ok() ? promoted : PromotionFailed(broker_, promoted);
+  }
+
+  // The new master needs two copies again as soon as a slave is in sync.
+  void RemoveLostMaster(const ProbedReplica& target) {
+    const Status removed = cluster_
+                               .Change("set totalReplicas=1", &net::AdminStub::UpdateConfig, target.address,
+                                       PropertyLine("totalReplicas", "1"))
+                               .status();
+    if (removed.ok()) return;
+    const std::string at = target.address.ToString();
+    cluster_.observer().Warn(StrCat(at, " rejects sends until it has a slave: ", removed.text(),
+                                    ". Run: mqadmin updateBrokerConfig -b ", ShellWord(at),
+                                    " -k totalReplicas -v 1"));
   }
 
   Status HandOver(const ProbedReplica& master, const ProbedReplica& target, const std::string& role) {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/admin/actions/master_switch.h"
 #include "tools/admin/client/cluster.h"
-#include "tools/admin/diagnose/master_switch.h"
 
 namespace orbitmq::tools {
 

@@ -12,13 +12,13 @@
 #include "tools/admin/diagnose/access_findings.h"
 #include "tools/admin/diagnose/controller_findings.h"
 #include "tools/admin/diagnose/limit_findings.h"
-#include "tools/admin/diagnose/master_switch.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/diagnose/replica_health.h"
 #include "tools/admin/diagnose/retention_findings.h"
 #include "tools/admin/diagnose/secret_findings.h"
 #include "tools/admin/diagnose/server_versions.h"
 #include "tools/admin/diagnose/timer_findings.h"
+#include "tools/admin/diagnose/unsafe_settings.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
 
@@ -550,6 +550,7 @@ std::vector<Finding> ExamineCluster(const ClusterSnapshot& snapshot) {
   ExamineRoutes(snapshot, findings);
   ExamineSecrets(snapshot, findings);
   ExamineAccess(snapshot, findings);
+  ExamineUnsafeSettings(snapshot, findings);
   ExamineRetentionOptions(snapshot, findings);
   ExamineArchives(snapshot, findings);
   for (const auto& [where, limits] : snapshot.limits) {

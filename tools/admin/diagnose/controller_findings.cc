@@ -143,11 +143,11 @@ void ExamineGroup(const std::string& name, const proto::ReplicasInfo& group, con
          StrCat("minInSyncReplicas is ", least, ", but only ", Pluralize(in_sync, "broker"),
                 in_sync == 1 ? " is" : " are",
                 " in sync: the master rejects all writes, and new consumers cannot start"),
-         StrCat(
-             remedy,
-             "; to continue with fewer copies, at the risk of losing messages on the next failure: mqadmin "
-             "updateBrokerConfig -b ",
-             ShellWord(master->address), " -k minInSyncReplicas -v ", ShellWord(StrCat(in_sync)))});
+         StrCat(remedy,
+                "; remove one that is gone for good with mqadmin cleanBrokerMetadata; to continue with fewer "
+                "copies, at the risk of losing messages on the next failure: mqadmin "
+                "updateBrokerConfig -b ",
+                ShellWord(master->address), " -k minInSyncReplicas -v ", ShellWord(StrCat(in_sync)))});
   } else if (in_sync == 1) {
     findings.push_back({Severity::kWarning, name,
                         "only the master is in sync: new messages have one copy, and no broker can take over",
@@ -171,10 +171,11 @@ void ExamineControllers(const ClusterSnapshot& snapshot, std::vector<Finding>& f
   for (const auto& [address, config] : snapshot.controller_configs) {
     const auto unclean = config.find("enableElectUncleanMaster");
     if (unclean == config.end() || unclean->second != "true") continue;
-    findings.push_back({Severity::kWarning, StrCat("controller ", address),
-                        "allows unclean elections, which can lose acknowledged messages",
-                        StrCat("mqadmin updateControllerConfig -a ", ShellWord(address), " -k ",
-                               ShellWord(unclean->first), " -v false")});
+    findings.push_back(
+        {Severity::kWarning, StrCat("controller ", address),
+         "allows unclean elections, which can lose acknowledged messages",
+         StrCat("mqadmin updateControllerConfig -a ", ShellWord(address), " -k ", ShellWord(unclean->first),
+                " -v false, and delete the line enableElectUncleanMaster=true")});
   }
   for (const QuorumSnapshot& quorum : snapshot.quorums) {
     ExamineQuorum(quorum, findings);

@@ -5,7 +5,9 @@
 #include <set>
 
 #include "common/base/strings.h"
+#include "tools/admin/diagnose/unsafe_settings.h"
 #include "tools/admin/query/cluster/properties_view.h"
+#include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -152,10 +154,17 @@ void ExamineRequiredReplicas(const BrokerSnapshot& master, size_t brokers, Findi
   const int64_t wanted = RequiredReplicas(master);
   const int64_t minimum = InSyncReplicasMin(master);
   if (wanted > registered && registered == 1) {
-    findings.push_back({Severity::kError, LocationOf(master),
-                        StrCat("SYNC_MASTER requires ", wanted,
-                               " replicas but has no slave: sends return SLAVE_NOT_AVAILABLE or time out"),
-                        "start a slave, or change the role to ASYNC_MASTER"});
+    const bool by_default = NumberOf(master, "inSyncReplicas", 1) == 0 && minimum == 1;
+    findings.push_back(
+        {Severity::kError, LocationOf(master),
+         StrCat("a send needs ", wanted, " replicas, but the master has no slave: sends fail"),
+         by_default ? StrCat("start the slave; if it is gone for good: mqadmin updateBrokerConfig -b ",
+                             ShellWord(master.address), " -k totalReplicas -v 1")
+                    : "start a slave, or lower inSyncReplicas and minInSyncReplicas"});
+  } else if (registered == 1 && minimum == 1 && WrittenSettings(master).contains("brokerRole")) {
+    findings.push_back({Severity::kWarning, LocationOf(master),
+                        "this SYNC_MASTER has no slave: new messages have one copy",
+                        "start a slave; for a single broker, delete the line brokerRole=SYNC_MASTER"});
   } else if (wanted > registered) {
     findings.push_back({Severity::kError, LocationOf(master),
                         StrCat("inSyncReplicas is ", wanted, ", but only ", registered,
@@ -211,6 +220,11 @@ void ExamineSettings(const BrokerSnapshot& master, const BrokerSnapshot& slave, 
 
 std::string LocationOf(const BrokerSnapshot& broker) { return StrCat(broker.name, " ", broker.address); }
 
+std::string LagText(const proto::HAConnectionRuntimeInfo& slave) {
+  const std::string time = slave.lag_millis ? StrCat(" and ", *slave.lag_millis, " ms") : std::string();
+  return StrCat(FormatByteCount(slave.diff), time);
+}
+
 bool HasController(const BrokerSnapshot& broker) { return InControllerMode(broker.config); }
 
 bool HasController(std::span<const BrokerSnapshot* const> replicas) {
@@ -221,9 +235,11 @@ int64_t InSyncReplicasMin(const BrokerSnapshot& master) { return NumberOf(master
 
 int64_t RequiredReplicas(const BrokerSnapshot& master) {
   if (ConfigOf(master, "enableAutoInSyncReplicas") == "true") return InSyncReplicasMin(master);
-  // 0 is OrbitMQ's default and means 2. Apache's default is 1.
-  const int64_t wanted = NumberOf(master, "inSyncReplicas", 1);
-  return wanted == 0 ? 2 : wanted;
+  // Apache's default is 1. OrbitMQ's is 0, which leaves the choice to the minimum or to the group's history.
+  if (const int64_t wanted = NumberOf(master, "inSyncReplicas", 1); wanted != 0) return wanted;
+  if (HasController(master)) return 2;
+  if (WrittenSettings(master).contains("minInSyncReplicas")) return InSyncReplicasMin(master);
+  return master.replication ? master.replication->in_sync_replicas_wanted.value_or(2) : 2;
 }
 
 void ExamineReplicas(std::span<const BrokerSnapshot* const> replicas, std::vector<Finding>& findings) {

@@ -27,6 +27,9 @@ int64_t InSyncReplicasMin(const BrokerSnapshot& master);
 bool HasController(const BrokerSnapshot& broker);
 bool HasController(std::span<const BrokerSnapshot* const> replicas);
 
+// Returns "5 bytes and 12 ms". Apache's masters report lag in bytes only.
+std::string LagText(const proto::HAConnectionRuntimeInfo& slave);
+
 // Returns "NAME ADDRESS".
 std::string LocationOf(const BrokerSnapshot& broker);
 

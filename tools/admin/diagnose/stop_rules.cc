@@ -56,9 +56,10 @@ struct ReplicaTally {
 };
 
 StopVerdict VerdictOfTally(const std::string& group, ReplicaTally tally) {
-  return {"broker", tally.remaining >= tally.needed,
+  const bool enough = tally.remaining >= tally.needed;
+  return {"broker", enough,
           StrCat(group, " would have ", Pluralize(tally.remaining, "in-sync replica"), ", and sends need ",
-                 tally.needed),
+                 tally.needed, enough ? "" : ": it would reject sends while this broker is down"),
           std::move(tally.problems)};
 }
 

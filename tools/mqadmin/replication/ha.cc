@@ -2,7 +2,7 @@
 // Commands that inspect and adjust replication.
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
-#include "tools/admin/diagnose/master_switch.h"
+#include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/session/session.h"
 

@@ -5,7 +5,7 @@
 #include "tools/admin/actions/switch_master.h"
 
 #include "common/base/strings.h"
-#include "tools/admin/diagnose/master_switch.h"
+#include "tools/admin/actions/master_switch.h"
 #include "tools/mqadmin/session/session.h"
 
 namespace orbitmq::tools {
@@ -98,8 +98,8 @@ constexpr CliOption kSwitchMaster[] = {
     {"t", "target", ValueKind::kText, Need::kOptional,
      "slave to promote, by brokerId or host:port (default: the slave with the longest log)"},
     {"", "role", ValueKind::kChoice, Need::kOptional,
-     "role of the new master (default: the old master's role, or ASYNC_MASTER if the old master is down; "
-     "--rejoin restores SYNC_MASTER if the old master had that role)",
+     "role of the new master (default: the old master's role; if that master is down, SYNC_MASTER until "
+     "--rejoin restores its role)",
      "ASYNC_MASTER|SYNC_MASTER"},
     {"", "force", ValueKind::kFlag, Need::kOptional,
      "switch even if the master is unreachable; messages that it has not replicated are lost"},

@@ -24,10 +24,6 @@ namespace orbitmq::proto {
 // Formats ids as "1,2,3", for logs.
 std::string IdsText(const std::set<BrokerId>& ids);
 
-// The default minInSyncReplicas for a replica group that has ever had three replicas in sync simultaneously.
-inline constexpr int32_t kMinInSyncOfThree = 2;
-inline bool HasThreeReplicas(const std::set<BrokerId>& in_sync) { return in_sync.size() >= 3; }
-
 // The body of CONTROLLER_ALTER_SYNC_STATE_SET (1001), of NOTIFY_BROKER_ROLE_CHANGED (1008), and of the
 // responses to 1001, 1003 and 1004.
 struct SyncStateSet {
@@ -78,8 +74,8 @@ struct ElectedMasterHeader {
   std::optional<bool> hand_over{};
   // OrbitMQ extension, in every response to 1004: the last epoch that began with an unclean election, or 0.
   std::optional<int32_t> unclean_epoch{};
-  // OrbitMQ extension, in every response to 1004: the group has had three replicas in sync simultaneously.
-  std::optional<bool> had_three_in_sync{};
+  // OrbitMQ extension, in every response to 1004: the default of minInSyncReplicas is 2 for this group.
+  std::optional<bool> needs_two_copies{};
   // OrbitMQ extension, in every response to 1004: the format level of the controllers.
   std::optional<int32_t> format_level{};
   // OrbitMQ extensions, in a response to 1004: the replica that must stand aside because of its slow disk,
@@ -90,7 +86,7 @@ struct ElectedMasterHeader {
   ORBITMQ_FIELDS(ElectedMasterHeader, ORBITMQ_OPTIONAL(master_broker_id), ORBITMQ_OPTIONAL(master_address),
                  ORBITMQ_OPTIONAL(master_epoch), ORBITMQ_OPTIONAL(sync_state_set_epoch),
                  ORBITMQ_OPTIONAL(hand_over), ORBITMQ_OPTIONAL(unclean_epoch),
-                 ORBITMQ_OPTIONAL(had_three_in_sync), ORBITMQ_OPTIONAL(format_level),
+                 ORBITMQ_OPTIONAL_AS(needs_two_copies, "hadThreeInSync"), ORBITMQ_OPTIONAL(format_level),
                  ORBITMQ_OPTIONAL(slow_broker_id), ORBITMQ_OPTIONAL(master_log_begin),
                  ORBITMQ_OPTIONAL(master_archived_end))
 };

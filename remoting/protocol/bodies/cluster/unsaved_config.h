@@ -2,12 +2,17 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/field_table.h"
 
 namespace orbitmq::proto {
+
+// In the response to GET_BROKER_CONFIG: the options that do not have their value by default, separated by
+// ','.
+inline constexpr std::string_view kWrittenOptionsKey = "orbitmqWrittenOptions";
 
 // See UnsavedOption for the members.
 struct UnsavedSetting {

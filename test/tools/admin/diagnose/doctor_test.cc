@@ -394,13 +394,21 @@ ClusterSnapshot WithoutSlave(std::map<std::string, std::string> config) {
 
 TEST(Doctor, SyncMasterWithoutSlave_IsAnErrorOnlyIfItWaitsForOne) {
   const std::string expected =
-      "E a 10.0.0.1:10911: SYNC_MASTER requires 2 replicas but has no slave: sends return "
-      "SLAVE_NOT_AVAILABLE or time out\n";
+      "E a 10.0.0.1:10911: a send needs 2 replicas, but the master has no slave: sends fail\n";
   EXPECT_EQ(FindingsText(WithoutSlave({{"inSyncReplicas", "0"}})), expected) << "OrbitMQ's default";
   EXPECT_EQ(FindingsText(WithoutSlave({{"inSyncReplicas", "2"}})), expected);
   EXPECT_EQ(FindingsText(WithoutSlave({{"inSyncReplicas", "1"}})), "") << "Apache's default";
   EXPECT_EQ(FindingsText(WithoutSlave({})), "");
   EXPECT_EQ(FindingsText(WithoutSlave({{"inSyncReplicas", "2"}, {"enableAutoInSyncReplicas", "true"}})), "");
+}
+
+TEST(Doctor, MasterThatNeverHadASlave_IsAWarningOnlyIfItsRoleIsWritten) {
+  ClusterSnapshot snapshot = WithoutSlave({{"inSyncReplicas", "0"}, {"orbitmqWrittenOptions", ""}});
+  snapshot.brokers[0].replication->in_sync_replicas_wanted = 1;
+  EXPECT_EQ(FindingsText(snapshot), "");
+  snapshot.brokers[0].config["orbitmqWrittenOptions"] = "brokerRole";
+  EXPECT_EQ(FindingsText(snapshot),
+            "W a 10.0.0.1:10911: this SYNC_MASTER has no slave: new messages have one copy\n");
 }
 
 TEST(Doctor, UnsatisfiableReplicaCounts_AreReported) {

@@ -87,7 +87,9 @@ TEST_F(StopRulesTest, OutOfSyncSlave_IsTheOnlyReplicaThatCanStop) {
   broker(0).replication->in_sync_slave_nums = 1;
   EXPECT_TRUE(JudgeBroker(2).can_stop);
   EXPECT_FALSE(JudgeBroker(0).can_stop);
-  EXPECT_EQ(JudgeBroker(1).reason, "g would have 1 in-sync replica, and sends need 2");
+  EXPECT_EQ(
+      JudgeBroker(1).reason,
+      "g would have 1 in-sync replica, and sends need 2: it would reject sends while this broker is down");
   EXPECT_EQ(JudgeBroker(1).problems.at(0), "b2:1: not in sync");
 }
 
@@ -104,6 +106,8 @@ TEST_F(StopRulesTest, FixedRoles_OnlyASpareSlaveCanStop) {
        {"just promoted", [&] { broker(1).replication->master = true; }}},
       [&] { return JudgeBroker(1); });
   snapshot_.brokers.pop_back();
+  broker(0).replication->ha_connection_info.pop_back();
+  EXPECT_FALSE(JudgeBroker(1).can_stop) << "it is the only slave";
   broker(0).config["brokerRole"] = "ASYNC_MASTER";
   EXPECT_TRUE(JudgeBroker(1).can_stop);
 }

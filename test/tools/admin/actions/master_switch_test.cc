@@ -8,9 +8,9 @@
 #include "common/base/reason.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
+#include "tools/admin/actions/master_switch.h"
 #include "tools/admin/client/admin_connection.h"
 #include "tools/admin/client/usage_error.h"
-#include "tools/admin/diagnose/master_switch.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -194,7 +194,8 @@ TEST(MasterSwitch, DeadMaster_RequiresForceAndPicksLongestLog) {
   ASSERT_TRUE(plan.ok()) << plan.status().text();
   EXPECT_FALSE(plan->master);
   EXPECT_EQ(plan->target, 2u);
-  EXPECT_EQ(plan->role, "ASYNC_MASTER");
+  EXPECT_EQ(plan->role, "SYNC_MASTER");
+  EXPECT_FALSE(plan->continues_alone) << "the other slave holds the second copy";
   EXPECT_NE(plan->data_loss.find("its log ends at 30"), std::string::npos) << plan->data_loss;
   EXPECT_NE(plan->data_loss.find("created in the last 5 s"), std::string::npos) << plan->data_loss;
   const auto named = PlanSwitch(kName, members, {.target = "1", .role = "SYNC_MASTER", .force = true});
@@ -231,9 +232,7 @@ TEST(MasterSwitch, Rejoin_TakesTheFirstFreeId) {
   EXPECT_NE(rejection(members, Dead(returning)).find("cannot connect"), std::string::npos);
 }
 
-// A slave that replaces a dead master becomes ASYNC_MASTER because it has no slave. A rejoin must restore
-// SYNC_MASTER.
-TEST(MasterSwitch, Rejoin_RestoresSyncMaster) {
+TEST(MasterSwitch, Rejoin_RestoresTheOldMastersRole) {
   ProbedReplica returning = Member(kMasterId, "10.0.0.1:10911");
   std::vector<ProbedReplica> members{Master("10.0.0.2:10911")};
   const auto role = [&](const std::string& requested = "") {
@@ -249,6 +248,8 @@ TEST(MasterSwitch, Rejoin_RestoresSyncMaster) {
   returning.role = "ASYNC_MASTER";
   EXPECT_EQ(role(), "");
   EXPECT_EQ(role("SYNC_MASTER"), "SYNC_MASTER");
+  members[0].role = "SYNC_MASTER";
+  EXPECT_EQ(role(), "ASYNC_MASTER");
 }
 
 TEST(MasterSwitch, TransientRejections_AreIdentifiedByReason) {

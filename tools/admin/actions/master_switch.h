@@ -39,12 +39,9 @@ struct ProbedReplica {
   int64_t log_end() const;
 };
 
-// Returns "5 bytes and 12 ms". Apache's masters report lag in bytes only.
-std::string LagText(const proto::HAConnectionRuntimeInfo& slave);
-
 struct SwitchOptions {
   std::string target{};  // The id or address of the new master; if empty, the best slave is chosen.
-  std::string role{};    // The role of the new master; if empty, the old master's role.
+  std::string role{};    // The role of the new master; if empty, the old master's, or SYNC_MASTER.
   bool force = false;    // Switch even if the master is down.
 };
 
@@ -53,6 +50,8 @@ struct SwitchPlan {
   size_t target = 0;
   std::string role{};       // The target's role after the switch.
   std::string data_loss{};  // Describes the messages that may be lost; empty if there are none.
+  // The lost master was the target's only partner, so the target must stop waiting for a second copy.
+  bool continues_alone = false;
 };
 
 // Chooses the new master of replica group `broker`, or returns an error that explains why no member is
@@ -67,9 +66,8 @@ struct RejoinPlan {
 };
 
 // Plans how `returning`, a master that was replaced while it was down, becomes a slave of the current master,
-// or returns an error that explains why it cannot. The successor of a SYNC_MASTER may be running as
-// ASYNC_MASTER because it had no slave to wait for. The plan then restores SYNC_MASTER, unless `role`
-// specifies another role.
+// or returns an error that explains why it cannot. A forced switch could not ask for the old master's role,
+// so the plan passes it on to the current master, unless `role` specifies another.
 Result<RejoinPlan> PlanRejoin(const std::string& broker, std::span<const ProbedReplica> members,
                               const ProbedReplica& returning, const std::string& role);
 

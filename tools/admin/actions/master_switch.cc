@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/admin/diagnose/master_switch.h"
+#include "tools/admin/actions/master_switch.h"
 
 #include <algorithm>
 #include <set>
@@ -9,7 +9,7 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/client/usage_error.h"
-#include "tools/admin/text/plural.h"
+#include "tools/admin/diagnose/replica_findings.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -140,11 +140,6 @@ Status CheckCaughtUp(const ProbedReplica& master, Members members, const ProbedR
                        master.address.ToString(), ": ", LagText(known), " behind"));
 }
 
-std::string LagText(const proto::HAConnectionRuntimeInfo& slave) {
-  const std::string time = slave.lag_millis ? StrCat(" and ", *slave.lag_millis, " ms") : std::string();
-  return StrCat(FormatByteCount(slave.diff), time);
-}
-
 int64_t ProbedReplica::log_end() const {
   // One of the two values is always 0, for masters and for slaves.
   return std::max(replication.master_commit_log_max_offset, replication.ha_client_runtime_info.max_offset);
@@ -187,7 +182,8 @@ Result<SwitchPlan> PlanSwitch(const std::string& broker, Members members, const 
     return plan;
   }
   plan.data_loss = DescribeDataLoss(members, master, members[*target]);
-  if (plan.role.empty()) plan.role = kAsyncMasterRole;
+  if (plan.role.empty()) plan.role = kSyncMasterRole;
+  plan.continues_alone = std::ranges::count_if(members, &Status::ok, &ProbedReplica::probe_status) == 1;
   if (options.force) return plan;
   const std::string why = master == nullptr ? StrCat("no NameServer lists a master of ", broker)
                                             : StrCat("the master of ", broker,
@@ -221,8 +217,7 @@ Result<RejoinPlan> PlanRejoin(const std::string& broker, Members members, const 
     return Reject(StrCat("no other master of ", broker, " is reachable for ", address, " to replicate from"));
   RejoinPlan plan{.master = static_cast<size_t>(master - members.data())};
   while (used_ids.contains(plan.id)) ++plan.id;
-  const bool weakened = returning.role == kSyncMasterRole && master->role == kAsyncMasterRole;
-  plan.master_role = role.empty() && weakened ? kSyncMasterRole : role;
+  plan.master_role = role.empty() ? returning.role : role;
   // An Apache broker would store the new role, but not act on it.
   if (plan.master_role == master->role || !master->can_change_role) plan.master_role.clear();
   return plan;
