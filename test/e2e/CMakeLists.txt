@@ -19,6 +19,10 @@ orbitmq_script_test(NAME e2e_exhausted_disk LABEL e2e-long OWN_NETWORK TIMEOUT 3
     $<TARGET_FILE:mqbroker>
   TARGETS mqnamesrv mqbroker)
 
+orbitmq_script_test(NAME e2e_default_faults LABEL e2e-long OWN_NETWORK TIMEOUT 600
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/default_faults.py" $<TARGET_FILE:mqbroker>
+  TARGETS mqbroker)
+
 # Repeated kill -9 under load; each cycle counts as a test case.
 orbitmq_script_test(NAME e2e_kill_loop LABEL e2e-long OWN_NETWORK TIMEOUT 500
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/kill_loop.py" $<TARGET_FILE:mqnamesrv>
