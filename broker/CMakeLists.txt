@@ -1,4 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
+# The options. The migration check of mqadmin reads them too.
+orbitmq_module(NAME broker_config
+  SRCS
+    config/advertised_address.cc
+    config/broker_options.cc
+    config/broker_ports.cc
+    config/level_defaults.cc
+    config/network_options.cc
+    config/replication_options.cc
+    config/resolve_options.cc
+    config/restart_check.cc
+    config/retention_options.cc
+  DEPS restart s3 remoting protocol store common)
+
 orbitmq_module(NAME broker
   SRCS
     archive_setup.cc
@@ -55,14 +69,6 @@ orbitmq_module(NAME broker
     clients/run_ids.cc
     clients/request_filters.cc
     clients/requesters.cc
-    config/advertised_address.cc
-    config/broker_options.cc
-    config/broker_ports.cc
-    config/level_defaults.cc
-    config/network_options.cc
-    config/replication_options.cc
-    config/resolve_options.cc
-    config/retention_options.cc
     delay/delay_queues.cc
     elected_durability/ack_gate.cc
     elected_durability/durable_state.cc
@@ -194,7 +200,7 @@ orbitmq_module(NAME broker
     transaction/transaction_requests.cc
     transaction/transactions.cc
     transaction/transactions_ended_on_slave.cc
-  DEPS grpc s3 stubs remoting protocol store common)
+  DEPS broker_config grpc s3 stubs remoting protocol store common)
 set_property(TARGET orbitmq_broker PROPERTY FREE_COROUTINES ON)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags
   INSTALL COMPONENT server)

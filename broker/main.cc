@@ -20,6 +20,7 @@
 #include "broker/broker.h"
 #include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
+#include "broker/config/restart_check.h"
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
 #include "common/env/posix_file_system.h"
@@ -27,6 +28,7 @@
 #include "common/process/cpu_quota.h"
 #include "common/process/file_logger.h"
 #include "common/process/flags.h"
+#include "common/process/running_server.h"
 #include "common/process/serving.h"
 #include "common/process/signals.h"
 #include "namesrv/namesrv.h"
@@ -44,6 +46,7 @@ DEFINE_bool(m, false, "print the important options with their values, then exit"
 DEFINE_bool(h, false, "print this help, then exit");
 DEFINE_string(set, "",
               "override options of the configuration file: key=value[,key=value...]; may be repeated");
+DEFINE_int32(check_restart, 0, orbitmq::process::kCheckRestartHelp);
 DEFINE_bool(strict, false, "treat unknown options as errors instead of warnings");
 DEFINE_bool(
     standalone, false,
@@ -198,15 +201,20 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   return config;
 }
 
-// Broker::Start checks the exposure too, but only after the data directory was created and an embedded
-// NameServer has begun to listen.
-Status ChooseBindAddress(FileSystem& files, LoadedConfig& config) {
-  // A run-time change may have named a peer. Broker::Start reports it if these changes are unreadable.
+// Applies the saved run-time changes. Broker::Start reports it if they are unreadable.
+BrokerOptions WithSavedChanges(FileSystem& files, const LoadedConfig& config) {
   BrokerOptions started = config.options;
   if (auto saved = ReadSavedOptions(files, OptionFilesOf(started), BindBrokerOptions(started)); saved.ok()) {
     saved->insert(saved->end(), config.overrides.begin(), config.overrides.end());
     (void)ApplyConfig(BindBrokerOptions(started), *saved, ApplyMode::kStart);
   }
+  return started;
+}
+
+// Broker::Start checks the exposure too, but only after the data directory was created and an embedded
+// NameServer has begun to listen.
+Status ChooseBindAddress(FileSystem& files, LoadedConfig& config) {
+  BrokerOptions started = WithSavedChanges(files, config);  // A run-time change may have named a peer.
   if (started.bind_address.empty()) {
     net::Exposure broker = ExposureOf(started);
     broker.prefers_loopback = FLAGS_standalone;
@@ -437,6 +445,31 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   return stopped->ok() ? 0 : process::kExitFailed;
 }
 
+int CheckRestart(const process::Program& program) {
+  const auto listeners = process::ImitateServer(program, FLAGS_check_restart);
+  if (!listeners.ok()) return Fail(listeners.status());
+  const auto env = net::NewRealEnv(NullLogger());
+  auto config = ReadOptions(env->files());
+  if (!config.ok()) return Fail(config.status());
+  BrokerOptions options = WithSavedChanges(env->files(), *config);
+  options.store_path_root_dir = config->options.store_path_root_dir;  // --data-dir overrides the file.
+  if (FLAGS_standalone) {
+    options.embedded_namesrv_addr =
+        Endpoint{net::IsWildcard(options.bind_address) || options.bind_address == "localhost"
+                     ? kLoopback
+                     : options.bind_address,
+                 static_cast<uint16_t>(std::max(1, FLAGS_namesrv_port))}
+            .ToString();
+  }
+  auto obstacles = FindRestartObstacles(*env, options, {*listeners}, ReadLogExtent(env->files(), options));
+  for (const Status& step : {ReadConsoleFlags(options).status(), LocateStore(env->files(), *config),
+                             store::CheckFormatLevel(env->files(), options.store_path_root_dir)}) {
+    if (!step.ok()) obstacles.push_back(net::FailureToStart(step));
+  }
+  const Status verdict = net::RestartVerdict(obstacles, FLAGS_c);
+  return verdict.ok() ? 0 : Fail(verdict);
+}
+
 int Run() {
   const auto files = NewPosixFileSystem();
   auto config = ReadOptions(*files);
@@ -504,15 +537,16 @@ int main(int argc, char** argv) {
       {"pc", "", kNoProxyFile},
       {"proxyConfigPath", "", kNoProxyFile},
   };
-  const auto exit_code = orbitmq::process::ReadFlags(
-      {.name = "mqbroker",
-       .source = "broker/main",
-       .description = "a message broker\n\n"
-                      "  mqbroker [-c broker.conf] [-n host:port] [--set key=value,...] [--data-dir DIR] "
-                      "[--standalone] [-p|-m]",
-       .version = "OrbitMQ " ORBITMQ_VERSION,
-       .repeatable_flags = kLists,
-       .aliases = kAliases},
-      argc, argv);
-  return exit_code ? *exit_code : orbitmq::broker::Run();
+  const orbitmq::process::Program program{
+      .name = "mqbroker",
+      .source = "broker/main",
+      .description =
+          "a message broker\n\n"
+          "  mqbroker [-c broker.conf] [-n host:port] [--set key=value,...] [--data-dir DIR] "
+          "[--standalone] [-p|-m]",
+      .version = "OrbitMQ " ORBITMQ_VERSION,
+      .repeatable_flags = kLists,
+      .aliases = kAliases};
+  if (const auto exit_code = orbitmq::process::ReadFlags(program, argc, argv)) return *exit_code;
+  return FLAGS_check_restart != 0 ? orbitmq::broker::CheckRestart(program) : orbitmq::broker::Run();
 }

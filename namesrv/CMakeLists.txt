@@ -17,7 +17,7 @@ orbitmq_module(NAME controller
     controller/table_records.cc
     controller/table_variants.cc
   DEPS remoting protocol common LIBS PkgConfig::RAFT)
-orbitmq_program(NAME mqcontroller SRCS controller/main.cc DEPS controller process LIBS gflags
+orbitmq_program(NAME mqcontroller SRCS controller/main.cc DEPS controller process restart LIBS gflags
   INSTALL COMPONENT server)
 target_compile_definitions(mqcontroller PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 
@@ -32,6 +32,6 @@ orbitmq_module(NAME namesrv
     route_snapshot.cc
     route_table.cc
   DEPS controller remoting protocol common)
-orbitmq_program(NAME mqnamesrv SRCS main.cc DEPS namesrv process LIBS gflags INSTALL COMPONENT server)
+orbitmq_program(NAME mqnamesrv SRCS main.cc DEPS namesrv process restart LIBS gflags INSTALL COMPONENT server)
 target_compile_definitions(mqnamesrv PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")
 orbitmq_server_allocator(mqnamesrv)

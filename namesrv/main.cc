@@ -11,16 +11,19 @@
 #include "common/env/posix_file_system.h"
 #include "common/process/file_logger.h"
 #include "common/process/flags.h"
+#include "common/process/running_server.h"
 #include "common/process/serving.h"
 #include "common/process/signals.h"
 #include "namesrv/namesrv.h"
 #include "remoting/access/security_warnings.h"
+#include "remoting/restart/restart_check.h"
 #include "remoting/transport/real_env.h"
 
 DEFINE_string(c, "", "configuration file; Apache RocketMQ's namesrv.conf works unchanged");
 DEFINE_bool(h, false, "print this help and exit");
 DEFINE_bool(p, false, "print every option with its value and exit");
 DEFINE_string(set, "", "override options from the file: comma-separated key=value pairs; may be repeated");
+DEFINE_int32(check_restart, 0, orbitmq::process::kCheckRestartHelp);
 DEFINE_bool(strict, false, "fail on an unknown option instead of logging a warning");
 DEFINE_string(log, "", "log file; empty or - logs to standard error");
 DEFINE_string(log_level, "info", "log level: debug, info, warn, error or off");
@@ -45,6 +48,25 @@ Result<NamesrvOptions> ReadOptions(Env& env, Logger& log) {
   options.access.in_container = process::InContainerImage();
   options.overrides = process::ReadOverrides(FLAGS_set, BindNamesrvOptions(options));
   return options;
+}
+
+int CheckRestart(const process::Program& program) {
+  const auto listeners = process::ImitateServer(program, FLAGS_check_restart);
+  if (!listeners.ok()) return Fail(listeners.status());
+  const std::unique_ptr<Env> env = net::NewRealEnv(NullLogger());
+  const auto options = ReadOptions(*env, NullLogger());
+  if (!options.ok()) return Fail(options.status());
+  net::Successor next{.server = ExposureOf(*options)};
+  if (options->enable_controller) {
+    const auto peers = controller::PeersOf(options->controller);
+    if (!peers.ok()) return Fail(peers.status());
+    next.peers = controller::AddressesOf(*peers);
+  } else if (const auto listed = ParseEndpoints(options->controller_addr);
+             listed.ok() && !options->access.cluster_key_file.empty()) {
+    next.peers = *listed;  // They have the users.
+  }
+  const Status verdict = net::RestartVerdict(net::FindRestartObstacles(*env, next, {*listeners}), FLAGS_c);
+  return verdict.ok() ? 0 : Fail(verdict);
 }
 
 // Serves until a stop signal arrives. A second signal cancels the wait for pending replies.
@@ -91,14 +113,15 @@ int main(int argc, char** argv) {
   // Apache's long flag names.
   constexpr orbitmq::process::FlagAlias kAliases[] = {
       {"configFile", "c", ""}, {"printConfigItem", "p", ""}, {"namesrvAddr", "n", ""}};
-  const auto exit_code = orbitmq::process::ReadFlags(
-      {.name = "mqnamesrv",
-       .source = "namesrv/main",
-       .description = "the OrbitMQ NameServer, the directory of brokers and topic routes\n\n"
-                      "  mqnamesrv [-c namesrv.conf] [-p] [--set key=value,...]",
-       .version = "OrbitMQ " ORBITMQ_VERSION,
-       .repeatable_flags = kLists,
-       .aliases = kAliases},
-      argc, argv);
-  return exit_code ? *exit_code : orbitmq::namesrv::Run();
+  const orbitmq::process::Program program{
+      .name = "mqnamesrv",
+      .source = "namesrv/main",
+      .description =
+          "the OrbitMQ NameServer, the directory of brokers and topic routes\n\n"
+          "  mqnamesrv [-c namesrv.conf] [-p] [--set key=value,...]",
+      .version = "OrbitMQ " ORBITMQ_VERSION,
+      .repeatable_flags = kLists,
+      .aliases = kAliases};
+  if (const auto exit_code = orbitmq::process::ReadFlags(program, argc, argv)) return *exit_code;
+  return FLAGS_check_restart != 0 ? orbitmq::namesrv::CheckRestart(program) : orbitmq::namesrv::Run();
 }

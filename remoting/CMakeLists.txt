@@ -68,5 +68,6 @@ orbitmq_module(NAME remoting
 add_subdirectory(stubs)
 if(NOT ORBITMQ_SDK_ONLY)
   add_subdirectory(grpc)
+  add_subdirectory(restart)
   add_subdirectory(s3)
 endif()

@@ -213,7 +213,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/topics/top.cc
     mqadmin/topics/topic.cc
     mqadmin/topics/topic_change.cc
-  DEPS console admin load client store s3 stubs remoting protocol common
+  DEPS console admin broker_config load client store s3 stubs remoting protocol common
   LIBS OpenSSL::Crypto PkgConfig::YAML_CPP)
 target_sources(orbitmq_mqadmin_parts PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/setup_assets.cc")
 target_compile_definitions(orbitmq_mqadmin_parts PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

@@ -71,13 +71,18 @@ has_rejoined() {
   return 1
 }
 
-# check_options HOST SERVER: a new release may reject an option.
+# check_options HOST SERVER: a new release may reject an option, or do something else without one.
 check_options() {
   case $2 in
     console) return 0 ;;
     namesrv) program=mqnamesrv ;;
     *) program=mqbroker ;;
   esac
+  # After a rollback, the program may be older than this check.
+  as_root "$1" "pid=\$(systemctl show --value -p MainPID $(unit_of "$2"))
+    [ \$pid = 0 ] || ! $program -h | grep -q -e --check-restart || $program --check-restart \$pid" ||
+    fail "$2 on $1 was left running; make that change in this directory's server.conf or all-*.conf, and" \
+      "run mqadmin initCluster and deploy.sh"
   as_root "$1" "$program --strict -p -c /etc/orbitmq/$2.conf >/dev/null" ||
     fail "$2 on $1 would not start; correct the option and deploy it, or install the previous release"
 }

@@ -10,15 +10,18 @@
 
 #include "common/env/posix_file_system.h"
 #include "common/process/flags.h"
+#include "common/process/running_server.h"
 #include "common/process/serving.h"
 #include "namesrv/controller/controller.h"
 #include "remoting/access/security_warnings.h"
+#include "remoting/restart/restart_check.h"
 #include "remoting/transport/real_env.h"
 
 DEFINE_string(c, "", "configuration file; Apache RocketMQ's controller.conf works unchanged");
 DEFINE_bool(h, false, "print this help and exit");
 DEFINE_bool(p, false, "print every option with its value and exit");
 DEFINE_string(set, "", "override options from the file: comma-separated key=value pairs; may be repeated");
+DEFINE_int32(check_restart, 0, orbitmq::process::kCheckRestartHelp);
 DEFINE_bool(strict, false, "fail on an unknown option instead of logging a warning");
 DEFINE_string(log, "", "log file; empty or - logs to standard error");
 DEFINE_string(log_level, "info", "log level: debug, info, warn, error or off");
@@ -26,25 +29,49 @@ DEFINE_string(log_level, "info", "log level: debug, info, warn, error or off");
 namespace orbitmq::controller {
 namespace {
 
+std::vector<OptionBinding> BindOptions(ControllerOptions& options, ControllerHost& host) {
+  return {
+      ControllerOptionTable().Bind(options),        ControllerHostTable().Bind(host),
+      net::TlsServerOptionTable().Bind(host.tls),   net::AccessOptionTable().Bind(host.access),
+      net::MetricsOptionTable().Bind(host.metrics), LimitOptionTable(LimitScope::kServer).Bind(host.limits)};
+}
+
+Status ReadOptions(Env& env, ControllerOptions& options, ControllerHost& host) {
+  if (const char* home = std::getenv("ROCKETMQ_HOME")) host.home = home;
+  host.config_file = FLAGS_c;
+  host.access.in_container = process::InContainerImage();
+  const auto tables = BindOptions(options, host);
+  const Status read =
+      process::ReadOptions(env.files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, tables, env.log());
+  if (read.ok()) host.overrides = process::ReadOverrides(FLAGS_set, tables);
+  return read;
+}
+
+int CheckRestart(const process::Program& program) {
+  const auto fail = [](const Status& why) { return process::Fail("mqcontroller", why); };
+  const auto listeners = process::ImitateServer(program, FLAGS_check_restart);
+  if (!listeners.ok()) return fail(listeners.status());
+  const std::unique_ptr<Env> env = net::NewRealEnv(NullLogger());
+  ControllerOptions options;
+  ControllerHost host;
+  if (Status read = ReadOptions(*env, options, host); !read.ok()) return fail(read);
+  const auto peers = PeersOf(options);
+  if (!peers.ok()) return fail(peers.status());
+  const net::Successor next{.server = ExposureOf(options, host), .peers = AddressesOf(*peers)};
+  const Status verdict = net::RestartVerdict(net::FindRestartObstacles(*env, next, {*listeners}), FLAGS_c);
+  return verdict.ok() ? 0 : fail(verdict);
+}
+
 // Serves until a stop signal arrives.
 Status Serve(process::FileLogger& log) {
   const std::unique_ptr<Env> env = net::NewRealEnv(log);
   ControllerOptions options;
   ControllerHost host;
-  if (const char* home = std::getenv("ROCKETMQ_HOME")) host.home = home;
-  host.config_file = FLAGS_c;
-  host.access.in_container = process::InContainerImage();
-  const OptionBinding tables[] = {
-      ControllerOptionTable().Bind(options),        ControllerHostTable().Bind(host),
-      net::TlsServerOptionTable().Bind(host.tls),   net::AccessOptionTable().Bind(host.access),
-      net::MetricsOptionTable().Bind(host.metrics), LimitOptionTable(LimitScope::kServer).Bind(host.limits)};
-  const Status read = process::ReadOptions(env->files(), {FLAGS_c, FLAGS_set, FLAGS_strict}, tables, log);
-  if (!read.ok()) return read;
-  host.overrides = process::ReadOverrides(FLAGS_set, tables);
+  if (Status read = ReadOptions(*env, options, host); !read.ok()) return read;
   if (Status s = net::CheckAccessOptions(host.tls, host.access); !s.ok()) return s;
   if (Status s = ResolveBindAddress(options, host); !s.ok()) return s;
   if (FLAGS_p) {
-    std::fputs(RenderProperties(tables).c_str(), stdout);
+    std::fputs(RenderProperties(BindOptions(options, host)).c_str(), stdout);
     return {};
   }
   if (Status raised = process::RaiseDescriptorLimit(log); !raised.ok()) return raised;
@@ -81,14 +108,15 @@ int main(int argc, char** argv) {
   constexpr std::string_view kLists[] = {"set"};
   // Apache's long flag names.
   constexpr orbitmq::process::FlagAlias kAliases[] = {{"configFile", "c", ""}, {"printConfigItem", "p", ""}};
-  const auto exit_code = orbitmq::process::ReadFlags(
-      {.name = "mqcontroller",
-       .source = "controller/main",
-       .description = "the OrbitMQ controller, which elects the master of each replica group\n\n"
-                      "  mqcontroller -c controller.conf [-p] [--set key=value,...]",
-       .version = "OrbitMQ " ORBITMQ_VERSION,
-       .repeatable_flags = kLists,
-       .aliases = kAliases},
-      argc, argv);
-  return exit_code ? *exit_code : orbitmq::controller::Run();
+  const orbitmq::process::Program program{
+      .name = "mqcontroller",
+      .source = "controller/main",
+      .description =
+          "the OrbitMQ controller, which elects the master of each replica group\n\n"
+          "  mqcontroller -c controller.conf [-p] [--set key=value,...]",
+      .version = "OrbitMQ " ORBITMQ_VERSION,
+      .repeatable_flags = kLists,
+      .aliases = kAliases};
+  if (const auto exit_code = orbitmq::process::ReadFlags(program, argc, argv)) return *exit_code;
+  return FLAGS_check_restart != 0 ? orbitmq::controller::CheckRestart(program) : orbitmq::controller::Run();
 }

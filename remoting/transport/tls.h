@@ -27,7 +27,7 @@ struct TlsOptions {
   // which a server accepts only the suites with forward secrecy and AEAD.
   std::string protocols{};
   std::string ciphers{};
-  // Client: "ip:port" of a listener in this process. Nobody else can be there, so it is not verified.
+  // Client: "ip:port" of a listener in this process. No impostor can be there, so it is not verified.
   std::string own_address{};
   // Client: appended to the error if a certificate is rejected.
   std::string verify_remedy{};

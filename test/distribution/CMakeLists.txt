@@ -19,3 +19,7 @@ orbitmq_script_test(NAME distribution_first_start LABEL e2e OWN_NETWORK
     "${PROJECT_SOURCE_DIR}/distribution" $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqbroker>
     $<TARGET_FILE:mqadmin> $<TARGET_FILE:mqstore>
   TARGETS mqnamesrv mqbroker mqadmin mqstore)
+orbitmq_script_test(NAME distribution_restart_check LABEL e2e-long
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/restart_check_test.py"
+    "${PROJECT_SOURCE_DIR}/distribution" $<TARGET_FILE_DIR:mqbroker>
+  TARGETS mqnamesrv mqbroker mqcontroller mqadmin)

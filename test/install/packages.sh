@@ -105,10 +105,12 @@ systemd_calls() {
   cat "$scratch/calls"
 }
 
-upgrade_restarts() {
+# test/distribution/restart_check_test.py has services that are running.
+upgrade_looks_for_services() {
+  local units="orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@*.service"
   [ "$(systemd_calls postinst configure 0.0.9)" = "systemd-sysusers orbitmq.conf
 systemctl --system daemon-reload
-deb-systemd-invoke try-restart orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@*.service" ]
+systemctl list-units --plain --no-legend --state=active,activating $units" ]
 }
 
 installation_starts_nothing() {
@@ -198,7 +200,7 @@ check "messages are sent and consumed" serves
 check "the cluster stops" "$root/usr/bin/mqcluster" stop standalone --dir "$scratch/cluster"
 check "an edited configuration is preserved" configuration_is_preserved
 check "an installation starts nothing" installation_starts_nothing
-check "an upgrade restarts running services" upgrade_restarts
+check "an upgrade looks for running services" upgrade_looks_for_services
 check "a removal stops and disables" removal_stops_and_disables
 check "a removal leaves no links" removal_leaves_no_links
 check "scripts without systemd" scripts_work_without_systemd

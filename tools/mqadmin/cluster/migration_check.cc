@@ -2,17 +2,21 @@
 #include "tools/mqadmin/cluster/migration_check.h"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
 #include "broker/config/ignored_keys.h"
+#include "broker/config/restart_check.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/unsupported_topics.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/drain_status.h"
+#include "tools/admin/diagnose/unsafe_settings.h"
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/security/plain_acl.h"
 
@@ -48,6 +52,29 @@ bool DiffersFromDefault(const OptionMap& options, const RejectedKey& rule) {
   return !value.empty() && !EqualsIgnoreCase(value, rule.harmless);
 }
 
+// Apache's broker reports the size of its disk only as "Total : 1.0 TiB, Free : 500.0 GiB.".
+double DiskBytesOf(const BrokerSnapshot& broker) {
+  const std::string capacity = OptionIn(broker.runtime, "commitLogDirCapacity");
+  const std::vector<std::string_view> words = Split(capacity, ' ');
+  if (words.size() < 4 || words[3].empty()) return 0;
+  const size_t power = std::string_view("BKMGTP").find(words[3][0]);
+  return power == std::string_view::npos ? 0 : ParseDouble(words[2]).value_or(0) * std::pow(1024, power);
+}
+
+std::optional<broker::LogExtent> LogExtentOf(const BrokerSnapshot& broker) {
+  const auto number = [&broker](std::string_view key) {
+    return ParseInt<int64_t>(OptionIn(broker.runtime, key)).value_or(0);
+  };
+  const double total = DiskBytesOf(broker);
+  const double used = ParseDouble(OptionIn(broker.runtime, "commitLogDiskRatio")).value_or(-1);
+  if (!(total >= 1 && total < 1e19 && used >= 0 && used <= 1) || number("earliestMessageTimeStamp") <= 0)
+    return std::nullopt;
+  return broker::LogExtent{.begin = number("commitLogMinOffset"),
+                           .end = number("commitLogMaxOffset"),
+                           .oldest = FromEpochMillis(number("earliestMessageTimeStamp")),
+                           .disk = {static_cast<uint64_t>(total), static_cast<uint64_t>(total * (1 - used))}};
+}
+
 class MigrationCheck final {
  public:
   MigrationCheck(Session& session, OptionMap file)
@@ -59,6 +86,9 @@ class MigrationCheck final {
     const auto own =
         std::ranges::find_if(brokers, [this](const auto& one) { return IsDescribedByFile(one); });
     if (route_.id != kAddRoute.id && own != brokers.end()) CheckOmittedOptions(*own);
+    if (route_.id != kAddRoute.id) CheckSwap(own == brokers.end() ? BrokerSnapshot() : *own);
+    // After one updateBrokerConfig, Apache's broker has written all its defaults into the file.
+    for (Finding& unsafe : UnsafeSettings(file_, path_)) Add(std::move(unsafe));
     CheckAccounts();
     MigrationReport report{route_};
     for (auto& [finding, places] : found_) {
@@ -146,6 +176,33 @@ class MigrationCheck final {
         OptionIn(broker.config, "inSyncReplicas") == "1") {
       Add({Severity::kWarning, path_, "this SYNC_MASTER waits for no slave, but OrbitMQ's waits for one",
            "add inSyncReplicas=1 to keep that"});
+    }
+  }
+
+  // What OrbitMQ would do with the file, once the changes that other findings ask for have been made.
+  // `running` is empty if no broker matches the file.
+  void CheckSwap(const BrokerSnapshot& running) {
+    std::vector<ConfigEntry> entries;
+    for (const auto& [key, value] : file_) {
+      if (key != "aclEnable" && std::ranges::count(broker::kRejectedBrokerKeys, key, &RejectedKey::key) == 0)
+        entries.push_back({key, value, path_});
+    }
+    broker::BrokerOptions options;
+    options.namesrv_addr = OptionIn(running.config, "namesrvAddr");
+    const Status applied =
+        ApplyConfig(broker::BindBrokerOptions(options), entries, ApplyMode::kStart).status();
+    options.access.authentication_enabled |= ParseBool(OptionIn(file_, "aclEnable")) == true;
+    const std::string bound = OptionIn(running.config, "bindAddress");  // 4.x has no such option.
+    const net::Predecessor apache{
+        .listeners = {{bound.empty() ? "0.0.0.0" : bound, static_cast<uint16_t>(options.listen_port)}},
+        .converts_users = options.access.authentication_enabled && options.access.cluster_key_file.empty()};
+    const auto obstacles =
+        applied.ok() ? broker::FindRestartObstacles(session_.env(), options, apache, LogExtentOf(running))
+                     : std::vector{net::FailureToStart(applied)};
+    for (const net::RestartObstacle& obstacle : obstacles) {
+      Add({Severity::kError, path_, StrCat("as an OrbitMQ broker, ", obstacle.what),
+           obstacle.remedy.empty() ? "change the file accordingly before you stop Apache's broker"
+                                   : obstacle.remedy});
     }
   }
 

@@ -19,7 +19,8 @@ struct MigrationRoute {
 
 struct MigrationReport {
   MigrationRoute route{};
-  // An error is something that no route carries over, or a broker that could not be checked.
+  // An error is something that no route carries over, an obstacle to a swap, or a broker that could not be
+  // checked.
   std::vector<Finding> findings{};
 };
 

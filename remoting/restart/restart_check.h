@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds out, while a server still runs, what would go wrong if this program replaced it (decision 0193).
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/env/env.h"
+#include "remoting/access/exposure.h"
+
+namespace orbitmq::net {
+
+struct RestartObstacle {
+  std::string what;
+  std::string remedy{};  // Names the line to add. Empty if `what` does.
+};
+RestartObstacle FailureToStart(const Status& why);
+
+// The server that is still running.
+struct Predecessor {
+  std::vector<Endpoint> listeners{};
+  // It is Apache's, and its access options have yet to be converted, so they are not validated.
+  bool converts_users = false;
+};
+
+// The configuration of the server that would replace it.
+struct Successor {
+  Exposure server;                // With an empty bind_address if that option is omitted.
+  std::vector<Endpoint> peers{};  // The servers that it connects to, except for the following.
+  std::vector<Endpoint> namesrvs{};
+  std::string cluster{};      // Its brokers, as listed by `namesrvs`, are peers too.
+  std::string own_address{};  // As listed there.
+  std::string embedded_namesrv{};
+};
+
+// Checks that the successor would start, stay on the network, and accept its peers' certificates. It reads
+// the successor's keys, and sends each peer an unsigned request. A peer that is down is no obstacle. Blocks.
+std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& next,
+                                                  const Predecessor& running);
+
+// OK without obstacles. Otherwise kFailedPrecondition, with a line for each. `config_file` may be empty.
+Status RestartVerdict(std::span<const RestartObstacle> obstacles, std::string_view config_file);
+
+}  // namespace orbitmq::net
