@@ -56,6 +56,7 @@ orbitmq_module(NAME broker
     admin/offset_admin.cc
     admin/resend_history.cc
     admin/quota_admin.cc
+    admin/retention_info.cc
     admin/topic_admin.cc
     admin/topic_retention_sync.cc
     admin/user_admin.cc
@@ -182,6 +183,7 @@ orbitmq_module(NAME broker
     stats/broker_stats.cc
     stats/deleted_names.cc
     stats/deleted_unread_counter.cc
+    stats/unread_scanner.cc
     timer/timer_checkpoint.cc
     timer/timer_delivery.cc
     timer/timer_metrics.cc

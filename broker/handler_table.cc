@@ -438,6 +438,12 @@ Handlers::Handlers(const Dependencies& p)
                     (access == nullptr || access->Permits(request.principal().get(), question));
            }}),
       metric_sweeper({p.env.clock(), p.topics, p.groups, p.stats, p.deleted_unread, p.services}),
+      unread_scanner({p.env.clock(), p.replica.deps.worker, p.options, p.topics, p.offsets, p.store,
+                      p.deleted_unread,
+                      [&replica = p.replica] {
+                        return replica.deps.role_view.state() == RoleView::State::kMaster ||
+                               replica.tables.copied_generation() != 0;
+                      }}),
       cluster_tables(p.replica.cluster_tables),
       services(p.services) {}
 
@@ -448,6 +454,7 @@ void Handlers::Sweep() {
   lite_lag.Poll();
   metric_sweeper.Poll();
   topic_admin.ResolveUnknownGroups();
+  unread_scanner.Poll();
 }
 
 std::span<const HandlerRow> HandlerTable() { return kRows; }

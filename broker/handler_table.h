@@ -33,6 +33,7 @@
 #include "broker/requests/send_handler.h"
 #include "broker/service/master_services.h"
 #include "broker/standby/standby_rules.h"
+#include "broker/stats/unread_scanner.h"
 #include "remoting/rpc/request_kind.h"
 #include "remoting/rpc/rpc_server.h"
 
@@ -109,6 +110,7 @@ struct Handlers final {
   QuotaAdmin quota_admin;
   ConsoleAdmin console_admin;
   MetricSweeper metric_sweeper;
+  UnreadScanner unread_scanner;
   ClusterTables& cluster_tables;
   MasterServices& services;  // Each master service handles its own requests.
 };

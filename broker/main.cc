@@ -72,8 +72,6 @@ namespace {
 constexpr Duration kStartupRegistrationTimeout = std::chrono::seconds(1);
 constexpr Duration kConsoleStartTimeout = std::chrono::seconds(10);
 constexpr Duration kShutdownTimeout = std::chrono::seconds(10);
-// The default ratios then reject sends below 2 GiB of free space, which is two log segments.
-constexpr int64_t kStandaloneDiskRatioBase = int64_t{20} << 30;
 constexpr const char* kLoopback = "127.0.0.1";
 
 // The options that -m prints: the supported fields that Apache 5.x marks with @ImportantField
@@ -139,14 +137,9 @@ bool SetsAny(std::span<const ConfigEntry> entries, std::initializer_list<std::st
       entries, [keys](const ConfigEntry& entry) { return std::ranges::find(keys, entry.key) != keys.end(); });
 }
 
-void SetStandaloneDefaults(std::span<const ConfigEntry> entries, BrokerOptions& options) {
+void SetStandaloneDefaults(BrokerOptions& options) {
   options.grpc_server_port = kStandardGrpcPort;
   options.namesrv_addr.clear();
-  // Such a broker shares its disk, often a large and nearly full one, with other programs.
-  if (SetsAny(entries, {"diskSpaceCleanForciblyRatio"})) return;
-  options.clean_file_forcibly_enable = false;
-  if (!SetsAny(entries, {"diskMaxUsedSpaceRatio", "diskSpaceWarningLevelRatio"}))
-    options.disk_ratio_base_bytes = kStandaloneDiskRatioBase;
 }
 
 // Precedence: command line, then environment, then configuration file, then defaults.
@@ -158,7 +151,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (!entries.ok()) return entries.status();
   config.overrides = process::ReadOverrides(FLAGS_set, bindings);
   if (const char* from_environment = std::getenv("NAMESRV_ADDR")) options.namesrv_addr = from_environment;
-  if (FLAGS_standalone) SetStandaloneDefaults(*entries, options);
+  if (FLAGS_standalone) SetStandaloneDefaults(options);
   options.lmq_follows_level = !SetsAny(*entries, {"enableLmq", "enableMultiDispatch"});
   if (FLAGS_namesrv_port < 0 || FLAGS_namesrv_port > 65535) {
     return Status(StatusCode::kInvalidArgument,

@@ -4,10 +4,12 @@ orbitmq_module(NAME store
     disk_store.cc
     replication.cc
     api/append_stage.cc
+    api/disk_state.cc
     api/inner_batch.cc
     api/record_integrity.cc
     api/store_files.cc
     api/topic_command.cc
+    api/topic_retention.cc
     api/unsupported_content.cc
     archive/archive_bucket.cc
     archive/archive_cleaner.cc
@@ -26,10 +28,13 @@ orbitmq_module(NAME store
     index/key_index.cc
     lifecycle/checkpoint.cc
     lifecycle/checkpointer.cc
+    lifecycle/expiry_clock.cc
     lifecycle/log_tail.cc
     lifecycle/recovery.cc
     lifecycle/light_queue_hold.cc
+    lifecycle/queue_trimmer.cc
     lifecycle/retention.cc
+    lifecycle/segment_closer.cc
     lifecycle/topic_cleaner.cc
     lifecycle/topic_expiry.cc
     log/commit_log.cc

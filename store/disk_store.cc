@@ -103,8 +103,9 @@ Result<std::unique_ptr<MessageStore>> DiskStore::Open(Env& env, StoreOptions opt
   if (Status s = CheckOptions(options); !s.ok()) return s;
   auto hours = ParseDeleteHours(options.delete_when);
   if (!hours.ok()) return hours.status();
-  RetentionRules retention_rules{options.retention, *std::move(hours), options.disk_ratio_max,
-                                 options.retention_bytes, options.delete_unexpired};
+  RetentionRules retention_rules{options.retention,       *std::move(hours),        options.disk_ratio_max,
+                                 options.retention_bytes, options.delete_unexpired, options.keep_unread,
+                                 options.clock_jump_delay};
   const std::string root = options.root;
   auto store =
       std::make_unique<DiskStore>(env, std::move(options), std::move(retention_rules), std::move(on_arrival));
@@ -131,16 +132,18 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                    [this] { OnFlushed(); }}),
       dispatcher_(
           {env.clock(), env.log(), *executors_.dispatch, commit_log_, queues_, index_, builder_, write_state_,
-           options_, WithCatalogs(std::move(on_arrival)), [this] { OnDispatched(); },
+           options_, WithOwnListeners(std::move(on_arrival)), [this] { OnDispatched(); },
            [this](const TopicCommand& command, LogOffset at) { return topics_.Execute(command, at); }}),
-      topic_expiry_({env.clock(), *executors_.disk, commit_log_, queues_, catalogs_,
+      expiry_clock_(env, options_.root, options_.clock_jump_delay),
+      topic_expiry_({env.clock(), expiry_clock_, *executors_.disk, commit_log_, queues_, catalogs_,
                      [this](const QueueKey& queue, QueueOffset at) { return reader_.StoreTimeAt(queue, at); },
                      [this] { return retention_.Usage(); }, [this] { return write_path_.role(); }, options_}),
-      retention_({env.files(), env.clock(), env.log(), *executors_.disk, *executors_.dispatch, commit_log_,
-                  queues_, index_, topic_expiry_, catalogs_, checkpointer_, write_state_, repairer_, options_,
-                  [this] { write_path_.Signal(); }, [this] { return write_path_.role(); },
-                  [this] { return reader_.has_failure(); }},
+      retention_({env.files(), env.clock(), expiry_clock_, env.log(), *executors_.disk, *executors_.dispatch,
+                  commit_log_, queues_, index_, topic_expiry_, catalogs_, checkpointer_, write_state_,
+                  repairer_, options_, [this] { write_path_.Signal(); },
+                  [this] { return write_path_.role(); }, [this] { return reader_.has_failure(); }},
                  std::move(retention_rules)),
+      closer_({env, *executors_.disk, commit_log_, write_path_, retention_, options_}),
       reader_({env.clock(), env.log(), *executors_.disk, commit_log_, queues_, index_, options_,
                [this](const QueueKey& queue, QueueOffset at) { repairer_.OnUnreadable(queue, at); }}),
       tiers_({env, *executors_.disk, *this, commit_log_, queues_, reader_, catalogs_, options_}),
@@ -153,13 +156,14 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                  [this](std::string_view topic) { return topics_.EmptiedAt(topic); }}),
       close_task_(*executors_.disk, [this] { return CloseStep(); }) {}
 
-ArrivalListener DiskStore::WithCatalogs(ArrivalListener listener) {
+ArrivalListener DiskStore::WithOwnListeners(ArrivalListener listener) {
   return [this, listener = std::move(listener)](const Arrival& arrival) mutable {
     if (arrival.queue.queue_id == kArchiveCatalogQueue && arrival.queue.topic == names::kMetadataTopic) {
       // A replica with an outdated catalog must not become master.
       if (Status loaded = catalogs_.Load(); !loaded.ok()) write_state_.Fail(loaded);
       AddArchivedQueues(catalogs_, commit_log_.min(), options_, queues_);
     }
+    closer_.OnMessage(arrival.store_time);
     if (listener) listener(arrival);
   };
 }
@@ -237,6 +241,9 @@ Status DiskStore::Start() {
   }
   recovery_ = outcome->report;
   dispatcher_.StartFrom(outcome->last_dispatched);
+  const WallTime newest = outcome->last_dispatched.store_time;
+  expiry_clock_.Load(newest == WallTime{} ? std::nullopt : std::optional(newest));
+  closer_.OnMessage(newest);
   dispatcher_.AddUnsyncedFiles(std::move(outcome->unsynced));
   if (!BugInjected(Bug::kForgetQueueOffsets)) write_path_.LoadQueueOffsets();
   for (const auto& queue : queues_.All()) queue->MarkOpened();
@@ -254,6 +261,7 @@ Status DiskStore::Start() {
   (void)executors_.disk->Post([this] {
     write_path_.PrepareSpareSegment();
     retention_.Start();
+    closer_.Start();
     checkpointer_.Start();
     repairer_.Start();
   });
@@ -373,6 +381,8 @@ MessageStore::Stats DiskStore::stats() const {
   stats.disk_used_ratio = retention_.log_used_ratio();
   stats.root_disk_used_ratio = retention_.root_used_ratio();
   stats.disk_limited_ratio = retention_.limited_ratio();
+  stats.disk_reserve_bytes = retention_.reserve_bytes();
+  stats.clock = expiry_clock_.lead();
   stats.opened_at = opened_at_;
   stats.log_holder = retention_.holder();
   return stats;

@@ -10,6 +10,7 @@
 #include "store/archive/tiered_store.h"
 #include "store/lifecycle/recovery.h"
 #include "store/lifecycle/retention.h"
+#include "store/lifecycle/segment_closer.h"
 #include "store/read/store_reader.h"
 #include "store/repair/repairer.h"
 #include "store/replication.h"
@@ -54,6 +55,9 @@ class DiskStore final : public MessageStore {
   TombstoneOffsets ListTombstones() const override { return topics_.ListTombstones(); }
   void DeleteExpired() override;
   void SetRetentionRules(RetentionRules rules) override;
+  void SetUnreadHold(UnreadHold hold) override { retention_.SetUnreadHold(std::move(hold)); }
+  std::shared_ptr<const UnreadHold> unread_hold() const override { return retention_.unread_hold(); }
+  WallTime ExpiryTime() const override { return expiry_clock_.Now(); }
   void AddDeletionListener(std::string name, DeletionListener listener) override;
   TopicRetention& topic_retention() override { return topic_expiry_; }
   Archive& archive() override { return tiers_; }
@@ -73,7 +77,7 @@ class DiskStore final : public MessageStore {
   Status AcquireLock();
   // Opens this session's record CRC range, then writes the `abort` and `lock` files.
   Status BeginSession(CrcRanges ranges);
-  ArrivalListener WithCatalogs(ArrivalListener listener);
+  ArrivalListener WithOwnListeners(ArrivalListener listener);
   void OnAppended();
   void OnFlushed();
   void OnDispatched();
@@ -101,8 +105,10 @@ class DiskStore final : public MessageStore {
   QueueBuilder builder_;
   WritePath write_path_;
   Dispatcher dispatcher_;
+  ExpiryClock expiry_clock_;
   TopicExpiry topic_expiry_;
   Retention retention_;
+  SegmentCloser closer_;
   StoreReader reader_;
   TieredStore tiers_;
   Replication replication_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/admin/ha_admin.h"
+#include "broker/admin/retention_info.h"
 #include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
 #include "broker/replication/second_copy.h"
@@ -412,7 +413,7 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
   table["storeWriteRejectionReason"] = ReasonName(writable.reason());
   if (const Status readable = deps_.store.readable(); !readable.ok())
     table["storeReadFailure"] = readable.text();
-  if (std::string holder = deps_.store.stats().log_holder; !holder.empty()) table["commitLogHeldBy"] = holder;
+  table.merge(RetentionInfo(*deps_.options.Get(), deps_.store));
   const store::RepairSummaries repairs = deps_.store.self_repair().summaries();
   for (size_t i = 0; i < repairs.size(); ++i) {
     const auto age =
@@ -500,8 +501,7 @@ void BrokerAdmin::AddStore(Table& table) const {
   table["commitLogDiskRatio"] = ratio;
   table["consumeQueueDiskRatio"] = proto::FormatJavaDouble(stats.root_disk_used_ratio);
   table[StrCat("commitLogDiskRatio_", CommitLogDirectory(*options))] = ratio;
-  if (options->disk_ratio_base_bytes > 0)
-    table["diskLimitedRatio"] = proto::FormatJavaDouble(stats.disk_limited_ratio);
+  table["diskLimitedRatio"] = proto::FormatJavaDouble(stats.disk_limited_ratio);
   // Only doctor needs this, for a disk that is filling up, and it takes a scan of all statistics.
   if (stats.disk_limited_ratio >= limits::kDiskFillingRatio || !deps_.store.writable().ok())
     AddMostWrittenTopics(table);

@@ -197,6 +197,15 @@ void BrokerMetrics::AddStore(Exposition& scrape) const {
   scrape.Family("rocketmq_topic_retention_overrides_total", Type::kCounter,
                 "Total number of segments that a disk or size limit deleted despite a topic's reserve.time.");
   scrape.Sample(Labels({}), retention.override_count());
+  scrape.Family("rocketmq_unread_held_bytes", Type::kGauge,
+                "Size of the log that is kept for a group's unread messages or dead letters, once they are "
+                "older than 48 hours, in bytes. Only while fileReservedTime is not set.");
+  const auto hold = deps_.store.unread_hold();
+  const LogOffset log_end = deps_.store.watermarks().appended;
+  for (const store::UnreadHold::Holder& holder : hold->holders) {
+    scrape.Sample(Labels(LabelsOf(SplitKey(StrCat(holder.topic, '@', holder.group)))),
+                  std::max<int64_t>(0, log_end - holder.begin));
+  }
 }
 
 // Metrics that Apache's exporter does not have.

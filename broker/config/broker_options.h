@@ -197,6 +197,7 @@ struct BrokerOptions {
   Millis sync_flush_timeout{5000};
   Millis flush_interval_commit_log{500};
   int32_t file_reserved_time = 72;
+  Millis clock_jump_delay{3'600'000};
   int64_t retention_bytes = 0;
   std::string tiered_store_url;
   int32_t tiered_store_file_reserved_time = 72;
@@ -210,7 +211,7 @@ struct BrokerOptions {
   std::string delete_when = "04";
   int32_t disk_max_used_space_ratio = 75;
   int32_t disk_space_clean_forcibly_ratio = 85;
-  bool clean_file_forcibly_enable = true;
+  bool clean_file_forcibly_enable = false;
   int32_t disk_space_warning_level_ratio = 90;
   int64_t disk_ratio_base_bytes = 0;
   int32_t max_transfer_bytes_in_memory = 262'144;
@@ -261,6 +262,10 @@ Status CheckReplication(const BrokerOptions& options);
 
 // The replication requirements for a running store. ToStoreOptions supplies the same values at startup.
 store::AckPolicy ToAckPolicy(const BrokerOptions& options);
+
+// Whether no retention time is written, so that dead letters and unread messages outlive the default
+// one.
+bool KeepsUnread(const BrokerOptions& options);
 
 // The retention rules for a running store. ToStoreOptions supplies the same values at startup. A
 // kInvalidArgument error names the key.

@@ -16,4 +16,8 @@ void AddInSyncOptions(BrokerRows& rows);
 void AddControllerOptions(BrokerRows& rows);
 void AddRetentionOptions(BrokerRows& rows);
 
+// The parts of ResolveDefaults and ToStoreOptions that concern retention and disk space.
+void ResolveDiskOptions(BrokerOptions& options);
+void SetRetentionOptions(const BrokerOptions& options, store::StoreOptions& store);
+
 }  // namespace orbitmq::broker

@@ -5,6 +5,7 @@
 
 #include "broker/config/advertised_address.h"
 #include "broker/config/broker_options.h"
+#include "broker/config/option_rows.h"
 #include "common/base/strings.h"
 #include "common/env/env.h"
 #include "common/message/limits.h"
@@ -111,6 +112,7 @@ Status ResolveNameservers(BrokerOptions& options) {
 }
 
 Status ResolveDefaults(const ProcessIdentity& identity, BrokerOptions& options) {
+  ResolveDiskOptions(options);
   if (Status s = ResolveNameservers(options); !s.ok()) return s;
   if (options.broker_name.empty()) options.broker_name = identity.host_name;
   if (options.broker_name.empty()) options.broker_name = "DEFAULT_BROKER";
@@ -187,15 +189,8 @@ store::StoreOptions ToStoreOptions(const BrokerOptions& options) {
   store.flush_interval = options.flush_interval_commit_log;
   store.sync_flush_timeout = options.sync_flush_timeout;
   store.append_queue_age_max = options.wait_time_in_send_queue;
-  store.retention = std::chrono::hours(options.file_reserved_time);
-  store.retention_bytes = options.retention_bytes;
-  store.delete_when = options.delete_when;
   store.record_crc = RecordCrcOf(options);
-  store.disk_ratio_max = options.disk_max_used_space_ratio / 100.0;
-  store.disk_ratio_reject = options.disk_space_warning_level_ratio / 100.0;
-  store.disk_ratio_force = options.disk_space_clean_forcibly_ratio / 100.0;
-  store.disk_ratio_base_bytes = options.disk_ratio_base_bytes;
-  store.delete_unexpired = options.clean_file_forcibly_enable;
+  SetRetentionOptions(options, store);
   store.follower = options.broker_role == BrokerRole::kSlave;
   store.needs_confirmation = options.enable_controller_mode;
   const store::AckPolicy acks = ToAckPolicy(options);

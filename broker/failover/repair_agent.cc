@@ -39,9 +39,12 @@ void RepairAgent::Update(const ControllerView& view) {
   }
 
   const bool left_behind = view.master != 0 && !view.in_sync.sync_state_set.contains(view.own_id);
-  deps_.store.replication().SetLeaderRetention(
-      left_behind ? store::LeaderRetention{view.master_log_begin, view.master_archived_end}
-                  : store::LeaderRetention{});
+  store::LeaderRetention leader;
+  if (left_behind) leader = {view.master_log_begin, view.master_archived_end};
+  // What a master lacked when it was elected is no decision of the group, and may yet make it hand over.
+  if (std::exchange(master_epoch_, view.epoch) != view.epoch) master_first_begin_ = view.master_log_begin;
+  if (view.master_log_begin > master_first_begin_) leader.deleted_below = view.master_log_begin;
+  deps_.store.replication().SetLeaderRetention(leader);
 
   if (view.master == view.own_id) {
     // Uploads stop, and so no longer fail, during the handover.

@@ -47,6 +47,9 @@ class RepairAgent final {
   std::atomic<int64_t> sync_micros_{-1};  // -1 = too few samples.
   std::atomic<BrokerId> slow_replica_{0};
   std::atomic<bool> has_slow_disk_{false};
+  // Where the log of the master of `master_epoch_` began when this broker first heard of it.
+  int32_t master_epoch_ = 0;
+  LogOffset master_first_begin_;
   bool could_not_upload_ = false;    // When it was last master.
   std::optional<MonoTime> exit_at_;  // Set once the store has failed.
   bool marking_failure_ = false;

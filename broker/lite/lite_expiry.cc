@@ -103,7 +103,7 @@ Async<Done> LiteExpiry::ScanParent(std::string parent) {
   LogOffset idle_below{0};
   if (expiration)
     idle_below = deps_.store.topic_retention()
-                     .FloorAt(parent, deps_.env.clock().Wall() - *expiration)
+                     .FloorAt(parent, deps_.store.ExpiryTime() - *expiration)
                      .value_or(idle_below);
   const bool forgets = deps_.format_level.active() >= proto::kLiteFormatLevel;
   const LogOffset trim_below = TrimFloor(idle_below);

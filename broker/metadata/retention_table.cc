@@ -122,7 +122,13 @@ void RetentionTable::TakeEffect() {
   if (next == in_effect_) return;
   BrokerOptions options = *deps_.options.Get();
   for (const auto& [key, value] : RetentionValuesOf(options)) {
-    if (!in_effect_.contains(key)) own_[key] = value;
+    if (in_effect_.contains(key)) continue;
+    own_[key] = value;
+    if (options.written.contains(key)) {
+      own_omitted_.erase(key);
+    } else {
+      own_omitted_.insert(key);
+    }
   }
   for (const auto& [key, value] : next) {
     if (in_effect_[key] == value) continue;
@@ -133,6 +139,9 @@ void RetentionTable::TakeEffect() {
   in_effect_ = next;
   next.insert(own_.begin(), own_.end());
   ORBITMQ_CHECK(SetRetentionValues(next, options).ok(), "the values were validated");
+  for (const std::string& key : own_omitted_) {
+    if (!in_effect_.contains(key)) options.written.erase(key);
+  }
   deps_.store.SetRetentionRules(*ToRetentionRules(options));
   deps_.options.Set(std::move(options));
 }

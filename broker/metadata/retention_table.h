@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -77,6 +78,7 @@ class RetentionTable final : public ReplicatedTable {
   TableVersion version_;
   const Values at_startup_;  // All four options, without the table.
   Values own_;               // The same with later local changes, as of when the table overrode each.
+  std::set<std::string> own_omitted_;  // The keys of `own_` that are not written.
   Values in_effect_;
   mutable Mutex mutex_;
   Values values_ ORBITMQ_GUARDED_BY(mutex_);

@@ -64,6 +64,7 @@ void DeletedUnreadCounter::LogLosses(const std::map<std::string, int64_t>& lost,
   const auto oldest = deps_.store.EarliestStoreTime();
   const auto kept = std::chrono::hours(deps_.options.Get()->file_reserved_time);
   const bool early = cause == Cause::kSegmentDeletion && oldest && deps_.env.clock().Wall() - *oldest < kept;
+  const bool for_space = cause == Cause::kSegmentDeletion && KeepsUnread(*deps_.options.Get());
   Logger& log = deps_.env.log();
   size_t lines = 0;
   int64_t rest = 0;
@@ -75,6 +76,9 @@ void DeletedUnreadCounter::LogLosses(const std::map<std::string, int64_t>& lost,
     const KeyParts key_parts = SplitKey(key);
     if (early) {
       log.Warn("messages were deleted before they expired and before a group had read them",
+               {{"group", key_parts.group}, {"topic", key_parts.topic}, {"messages", count}});
+    } else if (for_space) {
+      log.Warn("messages were deleted to free space before a group had read them",
                {{"group", key_parts.group}, {"topic", key_parts.topic}, {"messages", count}});
     } else {
       log.Info("messages expired before a group had read them",

@@ -32,6 +32,8 @@ class DeletedUnreadCounter final {
   void Scan();
   // Adds losses by "parent@group". Scan skips lite queues, because LiteLag already visits them.
   void AddExpired(const std::map<std::string, int64_t>& lost) { Add(lost, Cause::kTopicExpiry); }
+  // Adds the dead letters that a short disk has cost, by "dead-letter topic@group".
+  void AddDeadLetters(const std::map<std::string, int64_t>& lost) { Add(lost, Cause::kSegmentDeletion); }
   // Totals since startup, by "topic@group". Groups that lost nothing are omitted.
   std::map<std::string, int64_t> Totals() const;
   void RemoveDeleted(DeletedNames& deleted);

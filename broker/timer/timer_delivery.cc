@@ -69,12 +69,14 @@ Status TimerDelivery::AbandonBatch(Status error) {
 Status TimerDelivery::CheckFreeSpace() {
   const MonoTime now = deps_.service.env.clock().Monotonic();
   if (now < skip_space_check_until_) return {};
-  if (role() != Role::kMaster || deps_.store.stats().disk_used_ratio < kLowDiskUsageRatio) return {};
+  if (role() != Role::kMaster) return {};
+  const store::MessageStore::Stats stats = deps_.store.stats();
+  if (stats.disk_limited_ratio < kLowDiskUsageRatio) return {};
   const auto options = deps_.service.options.Get();
   const auto space = deps_.service.env.files().Space(CommitLogDirectory(*options));
   if (!space.ok()) return {};
   const uint64_t percent = space->Last(options->disk_ratio_base_bytes).total_bytes / 100;
-  const uint64_t reserve = percent * static_cast<uint64_t>(100 - options->disk_space_warning_level_ratio);
+  const auto reserve = static_cast<uint64_t>(stats.disk_reserve_bytes);
   const uint64_t for_reappend =
       3 * percent + static_cast<uint64_t>(options->mapped_file_size_commit_log) + kBatchBytesMax;
   const uint64_t needed = std::min(reserve, for_reappend);

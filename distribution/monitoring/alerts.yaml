@@ -89,7 +89,7 @@ groups:
 
   - name: orbitmq-storage
     rules:
-      # By default, brokers delete unexpired messages above 85% and reject sends above 90%.
+      # By default, a broker rejects sends when 2 GiB, or 10% of a disk below 20 GiB, are left.
       - alert: OrbitMQDiskFilling
         expr: >
           rocketmq_store_disk_used_ratio > 0.8
@@ -117,6 +117,17 @@ groups:
         annotations:
           summary: "The broker {{ $labels.instance }} has a corrupt or unreadable message."
           runbook: docs/reference/alerts.md#orbitmqmessageunreadable
+
+      # The series exists once the oldest message is 48 hours old, a day before it can be deleted.
+      - alert: OrbitMQUnreadMessagesHeld
+        expr: max by (cluster, topic, consumer_group) (rocketmq_unread_held_bytes)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Old messages of {{ $labels.topic }} wait for {{ $labels.consumer_group }}, and keep
+            {{ $value | humanize1024 }}B of log until the disk is short of space.
+          runbook: docs/reference/alerts.md#orbitmqunreadmessagesheld
 
       # A counter by topic and group appears with its first event, which increase() alone would miss. The
       # condition on `up` keeps old counts from looking new after a gap in the scrapes.

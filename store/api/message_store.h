@@ -114,6 +114,13 @@ enum class DiskBudget : uint8_t {
   kIncludeReserve,
 };
 
+// Padding (store/log/padding.h) with which the store itself fills the rest of a segment.
+struct PaddingRequest {
+  LogOffset at;  // The append fails unless the log ends here.
+  int64_t bytes = 0;
+  WallTime newest_message{};  // No message before `at` was stored later.
+};
+
 struct AppendRequest {
   QueueKey queue;
   // Encoded by AppendRecord. All records belong to `queue`. An empty draft writes nothing, and completes once
@@ -134,7 +141,8 @@ struct AppendRequest {
   // Reject the append without storing it if it is certain to fail with DurabilityFailure::kTooFewReplicas.
   // For requests that the sender retries after any error.
   bool reject_without_replicas = false;
-  MonoTime queued_at{};  // Set by the store.
+  MonoTime queued_at{};                       // Set by the store.
+  std::unique_ptr<PaddingRequest> padding{};  // Replaces the draft.
 };
 
 // The interface for writers. Threads: any.
@@ -385,6 +393,14 @@ class MessageStore : public LogAppender, public QueueReader {
   virtual void DeleteExpired() = 0;
   // Replaces the rules for deleting old segments. Returns immediately. Threads: any.
   virtual void SetRetentionRules(RetentionRules rules) = 0;
+  // With RetentionRules::keep_unread, expired segments from `hold.begin` on are kept until the disk is short
+  // of space. Threads: one at a time.
+  virtual void SetUnreadHold(UnreadHold hold) = 0;
+  // The last argument of that method. Threads: any.
+  virtual std::shared_ptr<const UnreadHold> unread_hold() const = 0;
+  // The time against which everything that deletes or hides messages measures their age. It is the wall
+  // clock, but follows a forward jump only once that has lasted for clock_jump_delay. Threads: any.
+  virtual WallTime ExpiryTime() const = 0;
   // Notifies `listener` before a segment is deleted for age or lack of space. The segment is kept until every
   // listener has released it, so that its pending messages can be re-appended first. Those appends may use
   // the disk reserve (DiskBudget). If the reserve is exhausted too, the store stops waiting, unless
@@ -422,6 +438,8 @@ class MessageStore : public LogAppender, public QueueReader {
     double root_disk_used_ratio = 0;  // The disk that holds queues, index and config files.
     // The usage that the store compares with its limits. See StoreOptions::disk_ratio_base_bytes.
     double disk_limited_ratio = 0;
+    int64_t disk_reserve_bytes = 0;  // Normal appends are rejected below this much free space.
+    ClockLead clock;
     int64_t append_us_max = 0;
     WallTime opened_at;
     // What has kept the oldest segment for 30 seconds although it is due for deletion; usually empty.

@@ -53,6 +53,9 @@ struct ExpiredQueues {
 struct LeaderRetention {
   LogOffset log_begin{};
   LogOffset archived_end{};
+  // The leader has deleted the log below this offset during its term. The other two are set only for a
+  // follower that is out of sync.
+  LogOffset deleted_below{};
 };
 
 // A leader's log is written by local appends, a follower's by the leader's stream.

@@ -65,6 +65,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kLostBelow, "orbitmq/lost_below", kKeep, kBeforeLog, kReplace, kNone},
     {kReuseMarkers, "orbitmq/reuse-*", kKeep, kBeforeLog, kReplace, kNone},
     // These make claims about a process or its role that a restored copy cannot make.
+    {kExpiryClock, "orbitmq/expiry_clock", kKeep, kOmit, kReplace, kNone},
     {kBootId, "orbitmq/boot", kKeep, kOmit, kReplace, kNone},
     {kLeaderClaim, "orbitmq/leader_claim", kKeep, kOmit, kReplace, kNone},
     {kRunId, "orbitmq/run_id", kKeep, kOmitButWatch, kReplace, kNone},

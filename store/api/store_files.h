@@ -55,6 +55,7 @@ enum class StoreFile : uint8_t {
   kConfirmedOffset,
   kLostBelow,
   kReuseMarkers,
+  kExpiryClock,
   kBootId,
   kLeaderClaim,
   kRunId,

@@ -27,7 +27,9 @@ struct RetentionRules {
   std::vector<int> delete_hours;
   double disk_ratio_max = 0;
   int64_t retention_bytes = 0;
-  bool delete_unexpired = true;
+  bool delete_unexpired = false;
+  bool keep_unread = false;
+  Duration clock_jump_delay{};
   bool operator==(const RetentionRules&) const = default;
 };
 
@@ -58,9 +60,16 @@ struct StoreOptions {
   double disk_ratio_max = 0.75;     // diskMaxUsedSpaceRatio: delete expired files above it, at any hour
   double disk_ratio_reject = 0.90;  // diskSpaceWarningLevelRatio: reject writes above it
   double disk_ratio_force = 0.85;   // diskSpaceCleanForciblyRatio: delete the oldest even if not expired
-  bool delete_unexpired = true;     // cleanFileForciblyEnable: allows the deletion above disk_ratio_force
+  bool delete_unexpired = false;    // cleanFileForciblyEnable: allows the deletion above disk_ratio_force
   // diskRatioBaseBytes: the three ratios refer to DiskSpace::Last of this size.
   int64_t disk_ratio_base_bytes = 0;
+  // Without delete_unexpired, lower the three limits as far as needed to leave room for the copies of a
+  // segment's pending messages.
+  bool keep_room_for_copies = false;
+  // Expired segments obey MessageStore::SetUnreadHold, and are all kept until its first call.
+  bool keep_unread = false;
+  bool close_old_segments = false;  // A leader ends the active segment when its first message expires.
+  Duration clock_jump_delay{};      // clockJumpDelay; see MessageStore::ExpiryTime.
   // Delete no segment before TopicRetention::Start, and none for its age before ConfirmTimes.
   bool await_topic_retention = false;
   // Records within this distance of the log's end are returned by reference, without a copy. They were just

@@ -44,6 +44,28 @@ struct TopicRetentionReport {
   LogUsage log{};
 };
 
+// The messages that outlive the retention time because they are unread or dead letters (decision 0190).
+struct UnreadHold {
+  struct Holder {
+    std::string group;
+    std::string topic;  // For dead letters, the group's dead-letter topic.
+    LogOffset begin;    // Of its oldest message.
+    WallTime stored_at{};
+  };
+  LogOffset begin{};  // No segment that ends at or below this offset has such a message.
+  // Those whose oldest message has expired or soon will, oldest first. The list may be truncated.
+  std::vector<Holder> holders{};
+};
+// For operators: "the dead letters of group G", or "the messages of topic T that group G has not read".
+std::string Describe(const UnreadHold::Holder& holder);
+
+// How far the wall clock is ahead of MessageStore::ExpiryTime.
+struct ClockLead {
+  Duration lead{};       // Zero normally.
+  Duration wait_left{};  // Until expiry follows the clock.
+  bool jumped = false;   // It changed in a running broker. Otherwise the lead may merely be downtime.
+};
+
 // A scan's finding that a topic's messages below `floor` are older than `time`.
 struct ExpiredMessages {
   std::string topic;

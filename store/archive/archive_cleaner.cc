@@ -75,7 +75,7 @@ Async<ManifestRef> ArchiveCleaner::NextManifest(const Catalog& catalog, LogOffse
 Async<bool> ArchiveCleaner::Expire() {
   const auto base = context_.catalogs.newest();
   const auto has_expired = [this](const ArchivedQueue& queue, WallTime time) {
-    return time < context_.env.clock().Wall() - writer_.RetentionOf(queue.key.topic);
+    return time < context_.store.ExpiryTime() - writer_.RetentionOf(queue.key.topic);
   };
   std::map<LogOffset, std::vector<ArchivedQueue>> by_segment;
   for (const ArchivedQueue& queue : base->queues) {
@@ -144,7 +144,7 @@ Async<bool> ArchiveCleaner::HasUnusedSegments(const Catalog& catalog) {
 
 Async<bool> ArchiveCleaner::Collect() {
   const auto newest = context_.catalogs.newest();
-  const WallTime now = context_.env.clock().Wall();
+  const WallTime now = context_.store.ExpiryTime();
   // The later uploads have the offsets of this log's segments, and would be deleted with those.
   if (!writer_.may_change_bucket() || !newest->later_runs.empty()) co_return false;
   const Result<bool> sweeps = co_await HasUnusedSegments(*newest);

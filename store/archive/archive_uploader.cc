@@ -112,7 +112,7 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
   const auto retention_of = [this](const std::string& topic) { return writer_.RetentionOf(topic); };
   SegmentPacker packer(context_.queues, segment);
   if (Status planned = packer.Plan(readable, retention_of); !planned.ok()) co_return planned;
-  const auto expired = [&] { return packer.AllExpired(retention_of, context_.env.clock().Wall()); };
+  const auto expired = [&] { return packer.AllExpired(retention_of, context_.store.ExpiryTime()); };
   // An expired segment needs no bucket, so it cannot fill the disk during an outage.
   bool skip = expired();
   if (skip) {

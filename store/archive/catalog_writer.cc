@@ -55,7 +55,7 @@ Status CatalogWriter::Interrupted() {
 }
 
 std::optional<ArchivedQueue> CatalogWriter::Retained(const ArchivedQueue& queue) const {
-  const WallTime cutoff = context_.env.clock().Wall() - RetentionOf(queue.key.topic);
+  const WallTime cutoff = context_.store.ExpiryTime() - RetentionOf(queue.key.topic);
   return queue.newest < cutoff ? std::nullopt : context_.catalogs.WithoutHidden(queue);
 }
 
@@ -67,7 +67,7 @@ void CatalogWriter::AddGarbage(const std::vector<ArchivedQueue>& before, Catalog
   const WallTime due = FromEpochMillis((ToEpochMillis(now + delay) + step - 1) / step * step);
   std::map<std::pair<std::string, WallTime>, ArchiveGarbage> merged;
   const auto add = [&](ArchiveGarbage garbage) {
-    if (garbage.due <= now) garbage.due = {};
+    if (garbage.due <= context_.store.ExpiryTime()) garbage.due = {};
     ArchiveGarbage& entry = merged.try_emplace({garbage.topic, garbage.due}, garbage).first->second;
     entry.begin = std::min(entry.begin, garbage.begin);
     entry.end = std::max(entry.end, garbage.end);

@@ -177,7 +177,7 @@ std::map<int64_t, LaterUploadAppender::Blocks> LaterUploadAppender::WantedBlocks
       continue;
     // The records before the queue's id were deleted or purged.
     const LogOffset from = std::max(catalog.later_runs.front().begin, LogOffset{last->id});
-    const WallTime cutoff = context_.env.clock().Wall() - writer_.RetentionOf(queue.key.topic);
+    const WallTime cutoff = context_.store.ExpiryTime() - writer_.RetentionOf(queue.key.topic);
     for (const BlockRef& block : queue.blocks) {
       if (block.object >= catalog.later_object && block.last_record >= from && block.newest >= cutoff)
         wanted[block.object].emplace_back(&queue.key, block);

@@ -78,7 +78,7 @@ bool SegmentChecker::IsUploaded(const MessageView& record) const {
 
 Status SegmentChecker::CheckOmission(const MessageView& record) const {
   const auto emptied = [&] { return record.log_offset < context_.catalogs.EmptiedAt(record.topic); };
-  const WallTime cutoff = context_.env.clock().Wall() - writer_.RetentionOf(std::string(record.topic));
+  const WallTime cutoff = context_.store.ExpiryTime() - writer_.RetentionOf(std::string(record.topic));
   if (record.store_time < cutoff || emptied()) return {};
   const Result<bool> dropped = WasDropped(record);
   // The topic may have been deleted meanwhile.

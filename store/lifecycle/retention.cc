@@ -12,6 +12,7 @@
 #include "store/api/record_integrity.h"
 #include "store/api/store_files.h"
 #include "store/log/log_scanner.h"
+#include "store/log/padding.h"
 #include "store/log/tail_backup.h"
 
 namespace orbitmq::store {
@@ -21,8 +22,8 @@ constexpr Duration kDiskCheckInterval = std::chrono::seconds(1);
 constexpr Duration kHolderReportedAfter = std::chrono::seconds(30);
 constexpr int kSegmentsPerRound = 10;    // deleteFileBatchMax
 constexpr int kManualDeleteRounds = 20;  // MAX_MANUAL_DELETE_FILE_TIMES
-constexpr size_t kQueuesPerStep = 64;
-constexpr double kExhaustedRatio = 0.99;
+// With fileReservedTime=0, every message would otherwise end a segment.
+constexpr Duration kClosingAgeMin = std::chrono::hours(1);
 constexpr int kHoursPerDay = 24;
 
 constexpr uint64_t kLostBelowFileBytesMax = 32;
@@ -33,10 +34,6 @@ int64_t Hours(Duration span) { return std::chrono::duration_cast<std::chrono::ho
 // Backups smaller than this fraction (1/n) of the disk are negligible and are kept until unexpired messages
 // must be deleted too. A failover usually truncates less than that.
 constexpr uint64_t kNegligibleBackupDivisor = 100'000;
-
-double NearlyFullRatio(const StoreOptions& options) {
-  return std::min(options.disk_ratio_force, options.disk_ratio_reject);
-}
 
 }  // namespace
 
@@ -56,22 +53,30 @@ Result<std::vector<int>> ParseDeleteHours(std::string_view text) {
 
 // Falls back to the log's disk if the root's usage is unknown.
 const Retention::Disk& Retention::FullerDisk(const Disk& log, const std::optional<Disk>& root) {
-  return root && root->base.used_ratio() > log.base.used_ratio() ? *root : log;
+  return root && root->state.used_ratio > log.state.used_ratio ? *root : log;
 }
 
 std::optional<Retention::Disk> Retention::StatDisk(const std::string& path) const {
   const auto space = deps_.files.Space(path);
   if (!space.ok() || space->total_bytes == 0) return std::nullopt;
-  return Disk{path, *space, space->Last(deps_.options.disk_ratio_base_bytes)};
+  return Disk{path, *space, Judge(*space)};
 }
 
-std::string Retention::Describe(const Disk& disk) const {
+DiskState Retention::Judge(const DiskSpace& space) const {
+  return JudgeDisk({deps_.options, *rules_.Get()}, space,
+                   deps_.commit_log.appended() - deps_.commit_log.min());
+}
+
+std::string Retention::DescribeDisk(const Disk& disk) const {
   const double limit = deps_.options.disk_ratio_reject;
   std::string text =
       StrCat(disk.path, " is ", Percent(disk.space.used_ratio()), " full, writes are rejected ");
-  if (disk.base.total_bytes < disk.space.total_bytes) {
-    StrAppend(text, "below ", std::llround((1 - limit) * static_cast<double>(disk.base.total_bytes)),
-              " free bytes (diskRatioBaseBytes)");
+  const uint64_t base_bytes = disk.space.Last(deps_.options.disk_ratio_base_bytes).total_bytes;
+  if (disk.state.reserve_bytes > std::llround((1 - limit) * static_cast<double>(base_bytes))) {
+    StrAppend(text, "below ", disk.state.reserve_bytes,
+              " free bytes (room to copy the pending messages of a segment, see mappedFileSizeCommitLog)");
+  } else if (base_bytes < disk.space.total_bytes) {
+    StrAppend(text, "below ", disk.state.reserve_bytes, " free bytes (diskRatioBaseBytes)");
   } else {
     StrAppend(text, "above ", Percent(limit), " (diskSpaceWarningLevelRatio)");
   }
@@ -80,6 +85,8 @@ std::string Retention::Describe(const Disk& disk) const {
     text += StrCat("; the oldest message is ", Hours(deps_.clock.Wall() - FromEpochMillis(oldest_ms)),
                    " h old, fileReservedTime is ", Hours(rules_.Get()->retention), " h");
   }
+  if (const Duration lead = deps_.expiry_clock.lead().lead; Hours(lead) > 0)
+    StrAppend(text, "; expiry ignores the last ", Hours(lead), " h until clockJumpDelay has passed");
   return text;
 }
 
@@ -87,7 +94,7 @@ std::string Retention::DescribeSpace() const {
   const auto log_disk = StatDisk(deps_.commit_log.directory());
   const auto root_disk = StatDisk(deps_.options.root);
   if (!log_disk) return StrCat("cannot determine the disk usage of ", deps_.commit_log.directory());
-  return Describe(FullerDisk(*log_disk, root_disk));
+  return DescribeDisk(FullerDisk(*log_disk, root_disk));
 }
 
 LogUsage Retention::Usage() const {
@@ -101,7 +108,12 @@ LogUsage Retention::Usage() const {
                                               [this](const auto& segment) { return IsExpired(*segment); });
   if (unexpired != segments->end()) usage.expired_end = (*unexpired)->begin().value;
   if (const auto disk = StatDisk(deps_.commit_log.directory())) {
-    const double kept_free = (1 - NearlyFullRatio(options)) * static_cast<double>(disk->base.total_bytes);
+    auto kept_free = static_cast<double>(disk->state.reserve_bytes);
+    if (rules_.Get()->delete_unexpired) {
+      const auto base_bytes =
+          static_cast<double>(disk->space.Last(options.disk_ratio_base_bytes).total_bytes);
+      kept_free = std::max(kept_free, (1 - options.disk_ratio_force) * base_bytes);
+    }
     const double left = static_cast<double>(disk->space.free_bytes) - kept_free;
     usage.bytes_max = std::max<int64_t>(0, usage.bytes + static_cast<int64_t>(left));
     usage.limit_option = options.disk_ratio_force <= options.disk_ratio_reject ? "diskSpaceCleanForciblyRatio"
@@ -131,8 +143,8 @@ void Retention::UpdateOldestTime() {
 Retention::Retention(Dependencies deps, RetentionRules rules)
     : deps_(std::move(deps)),
       rules_(std::move(rules)),
-      trimmed_to_(deps_.commit_log.min()),
-      trim_task_(deps_.disk_executor, [this] { return TrimQueuesAndIndex(); }),
+      trimmer_({deps_.log, deps_.disk_executor, deps_.dispatch_executor, deps_.commit_log, deps_.queues,
+                deps_.index, deps_.options}),
       delete_task_(deps_.disk_executor, [this] { return DeleteSegment(); }) {}
 
 Status Retention::Load() {
@@ -147,6 +159,7 @@ Status Retention::Load() {
 
 void Retention::Start() {
   next_clean_ = deps_.clock.Monotonic() + deps_.options.clean_interval;
+  deps_.expiry_clock.Tick(rules_.Get()->clock_jump_delay);
   (void)CheckDiskUsage();
   ArmTimer();
 }
@@ -161,8 +174,8 @@ void Retention::ArmTimer() {
 bool Retention::HasSpaceFor(int64_t bytes) const {
   const auto disk = StatDisk(deps_.options.root);
   if (!disk || bytes <= static_cast<int64_t>(disk->space.total_bytes / kNegligibleBackupDivisor)) return true;
-  const double left = static_cast<double>(disk->space.free_bytes) - static_cast<double>(bytes);
-  return 1 - left / static_cast<double>(disk->base.total_bytes) <= rules_.Get()->disk_ratio_max;
+  if (static_cast<uint64_t>(bytes) > disk->space.free_bytes) return false;
+  return !Judge({disk->space.total_bytes, disk->space.free_bytes - static_cast<uint64_t>(bytes)}).above_max;
 }
 
 // Deletes one backup per call, because that may free enough space.
@@ -185,6 +198,7 @@ bool Retention::DropTailBackup() {
 void Retention::Tick() {
   CHECK_ON(deps_.disk_executor);
   if (!loss_saved_) (void)SaveLoss();
+  deps_.expiry_clock.Tick(rules_.Get()->clock_jump_delay);
   const bool was_nearly_full = nearly_full_;
   pressure_ = CheckDiskUsage();
   if (pressure_ != Pressure::kNone && DropTailBackup()) pressure_ = CheckDiskUsage();
@@ -195,14 +209,15 @@ void Retention::Tick() {
     if (rounds_at_any_hour_ > 0) --rounds_at_any_hour_;
     UpdateHolder();
     BeginRound();
-  } else if (pressure_ == Pressure::kDeleteOldest || nearly_full_) {
+  } else if (pressure_ == Pressure::kDeleteOldest || nearly_full_ || segments_short_ > 0) {
     // Delete between rounds too, because the disk may fill up faster than the rounds free space.
-    deletions_left_ = std::max(deletions_left_, 1);
+    deletions_left_ =
+        std::max({deletions_left_, 1, static_cast<int>(std::min<int64_t>(segments_short_, INT32_MAX))});
     delete_task_.Signal();
   } else if (was_nearly_full) {
     delete_task_.Signal();  // Finish the round that the pressure has interrupted.
   }
-  if (deps_.commit_log.min() > trimmed_to_) trim_task_.Signal();
+  trimmer_.Poll();
 }
 
 std::string Retention::HolderOf(const std::shared_ptr<SegmentFile>& oldest) const {
@@ -241,6 +256,7 @@ void Retention::SetRules(RetentionRules rules) {
   if (rules == *rules_.Get()) return;
   rules_.Set(std::move(rules));
   (void)deps_.disk_executor.Post([this] {
+    deps_.expiry_clock.Tick(rules_.Get()->clock_jump_delay);
     pressure_ = CheckDiskUsage();
     BeginRound();
   });
@@ -255,20 +271,25 @@ Retention::Pressure Retention::CheckDiskUsage() {
   log_used_ratio_.store(log_disk->space.used_ratio(), std::memory_order_relaxed);
   if (root_disk) root_used_ratio_.store(root_disk->space.used_ratio(), std::memory_order_relaxed);
   const Disk& fuller = FullerDisk(*log_disk, root_disk);
-  const double used = fuller.base.used_ratio();
-  limited_ratio_.store(used, std::memory_order_relaxed);
-  nearly_full_ = used > NearlyFullRatio(options);
+  const DiskState& state = fuller.state;
+  limited_ratio_.store(state.used_ratio, std::memory_order_relaxed);
+  reserve_bytes_.store(log_disk->state.reserve_bytes, std::memory_order_relaxed);
+  nearly_full_ = state.nearly_full;
   const bool was_paused = deps_.write_state.paused();
-  const bool full = used > options.disk_ratio_reject;
   const bool was_rejected = deps_.write_state.rejected_by_system();
   // Under a quota, a follower could never store the leader's copies that would release its oldest segment.
-  const bool follower_blocked = was_rejected && deps_.role() == LogRole::kFollower &&
-                                deps_.write_state.Check().reason() == Reason::kDiskFull;
-  reserve_exhausted_ = follower_blocked || (full && (was_rejected || used > kExhaustedRatio));
-  if (full) {
-    const Status why = Status(StatusCode::kResourceExhausted, StrCat("the disk is full: ", Describe(fuller)))
-                           .WithReason(Reason::kDiskFull)
-                           .WithRetriable(true);
+  const bool blocked = was_rejected && deps_.write_state.Check().reason() == Reason::kDiskFull;
+  const bool follower = deps_.role() == LogRole::kFollower;
+  reserve_exhausted_ = (blocked && follower) || (state.full && (was_rejected || state.exhausted));
+  const int64_t short_bytes = follower ? state.follower_short_bytes : state.leader_short_bytes;
+  segments_short_ =
+      rules_.Get()->keep_unread ? (short_bytes + options.segment_bytes - 1) / options.segment_bytes : 0;
+  if (blocked || state.full) segments_short_ = std::max<int64_t>(segments_short_, 1);
+  if (state.full) {
+    const Status why =
+        Status(StatusCode::kResourceExhausted, StrCat("the disk is full: ", DescribeDisk(fuller)))
+            .WithReason(Reason::kDiskFull)
+            .WithRetriable(true);
     deps_.write_state.Pause(why, WriteState::Cause::kAboveLimit);
     if (was_rejected) deps_.on_space_available();  // Let blocked writes try the reserve again.
   } else if (was_paused) {
@@ -277,8 +298,8 @@ Retention::Pressure Retention::CheckDiskUsage() {
     deps_.write_state.Resume();
     deps_.on_space_available();
   }
-  if (used > options.disk_ratio_force && rules_.Get()->delete_unexpired) return Pressure::kDeleteOldest;
-  return used > rules_.Get()->disk_ratio_max ? Pressure::kDeleteExpired : Pressure::kNone;
+  if (state.must_force) return Pressure::kDeleteOldest;
+  return state.above_max ? Pressure::kDeleteExpired : Pressure::kNone;
 }
 
 bool Retention::IsDeleteHour() const {
@@ -303,7 +324,7 @@ bool Retention::IsExpired(const SegmentFile& segment) const {
     const RecordIntegrity integrity = scanner.integrity();
     const bool suspect = integrity == RecordIntegrity::kSuspect || integrity == RecordIntegrity::kCorrupt;
     if (suspect && scanner.Next() != LogScanner::Found::kRecord) continue;
-    return scanner.record().store_time + retention <= deps_.clock.Wall();
+    return NewestBefore(scanner.record()) + retention <= deps_.expiry_clock.Now();
   }
   return false;
 }
@@ -322,9 +343,20 @@ bool Retention::ExceedsSizeLimit(const SegmentFile& segment) const {
   return IsOutsideSizeLimit(segment) && !IsHeldByLightQueue(segment);
 }
 
-bool Retention::IsHeldByTopic(const SegmentFile& segment) const {
+bool Retention::IsHeldByTopic(LogOffset end) const {
   if (deps_.options.await_topic_retention && !deps_.topics.confirmed()) return true;
-  return !deps_.topics.HasScanned(segment.end()) || deps_.topics.HolderBelow(segment.end()).has_value();
+  return !deps_.topics.HasScanned(end) || deps_.topics.HolderBelow(end).has_value();
+}
+
+bool Retention::IsUnread(LogOffset end) const {
+  if (deps_.role() == LogRole::kFollower && end <= leader_.Get()->deleted_below) return false;
+  return rules_.Get()->keep_unread && end > unread_.Get()->begin;
+}
+
+bool Retention::WantsClosing(WallTime store_time, LogOffset end) const {
+  const auto age = std::chrono::duration_cast<Millis>(std::max(rules_.Get()->retention, kClosingAgeMin));
+  return store_time + age <= deps_.expiry_clock.Now() && !IsHeldByTopic(end) &&
+         (!IsUnread(end) || segments_short_ > 0);
 }
 
 bool Retention::IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const {
@@ -337,7 +369,7 @@ void Retention::UpdateRetainedFrom() {
   const auto retained = std::ranges::partition_point(*segments, [&](const auto& segment) {
     if (deps_.catalogs.exists() && segment->end() > archived_end) return false;
     return IsReplacedByArchive(*segment, archived_end) || ExceedsSizeLimit(*segment) ||
-           (IsExpired(*segment) && !IsHeldByTopic(*segment));
+           (IsExpired(*segment) && !IsHeldByTopic(segment->end()) && !IsUnread(segment->end()));
   });
   if (retained != segments->end()) retained_from_.store((*retained)->begin());
 }
@@ -420,13 +452,15 @@ Progress Retention::DeleteSegment() {
   if (oldest->end() >= archive.keep_from) return Progress::kIdle;
   const bool stranded = IsStranded(*oldest);
   const bool may_force = rules_.Get()->delete_unexpired;  // It may have changed since the disk was checked.
-  const DiskFacts disk{nearly_full_, may_force, may_force && pressure_ == Pressure::kDeleteOldest};
+  const DiskFacts disk{nearly_full_, may_force, may_force && pressure_ == Pressure::kDeleteOldest,
+                       segments_short_ > 0};
   const DeletionVerdict verdict = JudgeSegment(FactsOf(*oldest, archive.archived_end, stranded), disk);
   const bool follows_leader = stranded && verdict != DeletionVerdict::kForced;
   if (verdict == DeletionVerdict::kKeep || !IsCheckpointed(oldest->end()) ||
       !IsReleased(oldest, follows_leader))
     return Progress::kIdle;
   --deletions_left_;
+  segments_short_ = std::max<int64_t>(0, segments_short_ - 1);
   if (!pending_releases_.empty()) RecordLoss(oldest->end());
   if (Status s = deps_.commit_log.DeleteOldestSegment(); !s.ok()) {
     deps_.log.Error("cannot delete an old log file", {{"status", s.ToString()}});
@@ -438,10 +472,11 @@ Progress Retention::DeleteSegment() {
                          StrCat("its disk was full, so it deleted ", oldest->path(), " like its master"));
   }
   const bool overrode_topic = ReportDeletion(*oldest, verdict);
-  trim_task_.Signal();
+  trimmer_.Poll();
   // Under disk pressure, check the disk again after each deletion.
   const bool routine = verdict == DeletionVerdict::kExpired && !disk.must_force && !overrode_topic;
-  return routine || verdict == DeletionVerdict::kOverSize ? Progress::kMore : Progress::kIdle;
+  const bool counted = verdict == DeletionVerdict::kUnread && !disk.must_force && !overrode_topic;
+  return routine || counted || verdict == DeletionVerdict::kOverSize ? Progress::kMore : Progress::kIdle;
 }
 
 bool Retention::IsStranded(const SegmentFile& segment) const {
@@ -453,11 +488,12 @@ SegmentFacts Retention::FactsOf(const SegmentFile& segment, LogOffset archived_e
   // Such a follower has an outdated catalog, and does not learn that the messages of a topic have expired.
   if (stranded) archived_end = std::max(archived_end, leader_.Get()->archived_end);
   const bool archived = segment.end() <= archived_end;
-  const bool may_delete_expired =
-      pressure_ != Pressure::kNone || rounds_at_any_hour_ > 0 || stranded || IsDeleteHour();
+  const bool may_delete_expired = pressure_ != Pressure::kNone || segments_short_ > 0 ||
+                                  rounds_at_any_hour_ > 0 || stranded || IsDeleteHour();
   return {.expired = may_delete_expired && IsExpired(segment),
           .over_size = ExceedsSizeLimit(segment),
-          .held_by_topic = !stranded && IsHeldByTopic(segment),
+          .held_by_topic = !stranded && IsHeldByTopic(segment.end()),
+          .unread = !stranded && IsUnread(segment.end()),
           .awaits_upload = deps_.catalogs.tiering() && !archived && !BugInjected(Bug::kDeleteUnarchived),
           .archived = archived,
           .replaced = IsReplacedByArchive(segment, archived_end)};
@@ -476,51 +512,14 @@ bool Retention::ReportDeletion(const SegmentFile& segment, DeletionVerdict verdi
   if (verdict == DeletionVerdict::kForced) {
     deps_.log.Warn("deleted an unexpired log file: the disk is nearly full",
                    {{"file", segment.path()}, {"disk", DescribeSpace()}});
+  } else if (const auto hold = unread_.Get(); verdict == DeletionVerdict::kUnread && !hold->holders.empty()) {
+    deps_.log.Warn(
+        "deleted an expired log file despite unread messages: the disk is short of space",
+        {{"file", segment.path()}, {"oldest", Describe(hold->holders.front())}, {"disk", DescribeSpace()}});
   } else {
     deps_.log.Info("deleted an old log file", {{"file", segment.path()}});
   }
   return holder.has_value();
-}
-
-// The dispatch executor writes the queue files, so a removal there cannot race with a new message. Trimming
-// waits for each batch, which keeps the delay for dispatch short.
-void Retention::RemoveFilesOnDispatchExecutor(std::vector<std::shared_ptr<ConsumeQueue>> queues) {
-  removing_files_ = true;
-  deps_.dispatch_executor.Post([this, queues = std::move(queues), log_min = trim_target_] {
-    for (const auto& queue : queues) {
-      if (Status s = queue->RemoveFilesIfExpired(log_min); !s.ok())
-        deps_.log.Warn("cannot delete an expired light queue", {{"status", s.ToString()}});
-    }
-    deps_.disk_executor.Post([this] {
-      removing_files_ = false;
-      trim_task_.Signal();
-    });
-  });
-}
-
-Progress Retention::TrimQueuesAndIndex() {
-  if (removing_files_) return Progress::kIdle;
-  if (queues_to_trim_.empty()) {
-    trim_target_ = deps_.commit_log.min();
-    if (trim_target_ <= trimmed_to_) return Progress::kIdle;
-    queues_to_trim_ = deps_.queues.All();
-    deps_.index.RemoveBelow(trim_target_);
-  }
-  std::vector<std::shared_ptr<ConsumeQueue>> expired;
-  for (size_t i = 0; i < kQueuesPerStep && !queues_to_trim_.empty(); ++i) {
-    const auto queue = std::move(queues_to_trim_.back());
-    queues_to_trim_.pop_back();
-    deps_.queues.AdvanceMin(queue, trim_target_);
-    if (Status s = queue->RemoveExpired(); !s.ok()) {
-      deps_.log.Warn("cannot delete an expired consume queue file", {{"status", s.ToString()}});
-    }
-    if (deps_.options.remove_expired_light_queues && queue->HasOnlyExpiredFiles(trim_target_))
-      expired.push_back(queue);
-  }
-  if (!expired.empty()) RemoveFilesOnDispatchExecutor(std::move(expired));
-  if (!queues_to_trim_.empty()) return Progress::kMore;
-  trimmed_to_ = trim_target_;
-  return Progress::kIdle;
 }
 
 }  // namespace orbitmq::store

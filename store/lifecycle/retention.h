@@ -18,11 +18,13 @@
 #include "common/env/lifetime.h"
 #include "common/env/log.h"
 #include "common/env/log_throttle.h"
+#include "store/api/disk_state.h"
 #include "store/api/message_store.h"
 #include "store/api/self_repair.h"
 #include "store/index/key_index.h"
 #include "store/lifecycle/checkpointer.h"
 #include "store/lifecycle/deletion_rules.h"
+#include "store/lifecycle/queue_trimmer.h"
 #include "store/lifecycle/topic_expiry.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
@@ -36,10 +38,12 @@ namespace orbitmq::store {
 // unexpired messages of a topic with its own retention time, unless the log exceeds retention_bytes. Above
 // disk_ratio_force or disk_ratio_reject, that holds only with delete_unexpired off and outside the archive.
 //
-// Also monitors the disks of the log and of the store root, and acts on the fuller one:
+// With keep_unread, an expired segment is also kept for the UnreadHold, until the disk is short of space or
+// the leader has deleted it.
+//
+// Also monitors the disks of the log and of the store root, and acts on the fuller one (JudgeDisk):
 //  - Above disk_ratio_max it deletes tail backups (tail_backup.h) first, and expired segments at any hour.
-//  - Above disk_ratio_force it deletes one segment per second, expired or not, unless delete_unexpired is
-//    off.
+//  - Above disk_ratio_force, and with delete_unexpired, it deletes one segment per second, expired or not.
 //  - Above disk_ratio_reject it pauses writes until space is available.
 //
 // With tiered storage, only the deletion above disk_ratio_force removes a segment before its upload. Archived
@@ -54,6 +58,7 @@ class Retention final {
   struct Dependencies {
     FileSystem& files;
     Clock& clock;
+    ExpiryClock& expiry_clock;
     Logger& log;
     Executor& disk_executor;
     Executor& dispatch_executor;
@@ -88,6 +93,12 @@ class Retention final {
   std::string holder() const { return *holder_.Get(); }
   // See ReplicatedLog::SetLeaderRetention. Threads: one at a time.
   void SetLeader(const LeaderRetention& leader) { leader_.Set(leader); }
+  // See MessageStore for these two.
+  void SetUnreadHold(UnreadHold hold) { unread_.Set(std::move(hold)); }
+  std::shared_ptr<const UnreadHold> unread_hold() const { return unread_.Get(); }
+  // Whether the active segment should end, given the store time and the end of its first message. It should
+  // not while the log is held anyway, because padding counts towards retention_bytes.
+  bool WantsClosing(WallTime store_time, LogOffset end) const;
   // Whether `bytes` is negligible, or adding it keeps the root's disk within disk_ratio_max.
   bool HasSpaceFor(int64_t bytes) const;
   // Usage of the log's disk, and of the disk with queues, index and config files.
@@ -95,6 +106,9 @@ class Retention final {
   double root_used_ratio() const { return root_used_ratio_.load(std::memory_order_relaxed); }
   // The usage that is compared with the limits: that of the fuller disk, relative to disk_ratio_base_bytes.
   double limited_ratio() const { return limited_ratio_.load(std::memory_order_relaxed); }
+  int64_t reserve_bytes() const {
+    return reserve_bytes_.load(std::memory_order_relaxed);
+  }  // Of the log's disk.
   // Describes the disk: path, usage, limit and age of the oldest message. Queries the file system. Threads:
   // any.
   std::string DescribeSpace() const;
@@ -109,24 +123,26 @@ class Retention final {
  private:
   enum class Pressure : uint8_t { kNone, kDeleteExpired, kDeleteOldest };
   void Tick();
-  void RemoveFilesOnDispatchExecutor(std::vector<std::shared_ptr<ConsumeQueue>> queues);
   void BeginRound();
   void ArmTimer();
   struct Disk {
     const std::string& path;
     DiskSpace space;
-    DiskSpace base;  // The part to which the limits refer.
+    DiskState state;
   };
   // nullopt if the file system does not report its usage.
   std::optional<Disk> StatDisk(const std::string& path) const;
   static const Disk& FullerDisk(const Disk& log, const std::optional<Disk>& root);
-  std::string Describe(const Disk& disk) const;
+  std::string DescribeDisk(const Disk& disk) const;
+  DiskState Judge(const DiskSpace& space) const;
   void UpdateOldestTime();
   Pressure CheckDiskUsage();
   bool DropTailBackup();                 // Returns whether it has freed space.
   Pressure pressure_ = Pressure::kNone;  // As of the last check.
   bool reserve_exhausted_ = false;       // The reserve above disk_ratio_reject was used up at the last check.
   bool nearly_full_ = false;  // At the last check, the disk was above disk_ratio_force or disk_ratio_reject.
+  // How many expired segments must go before the next check, even if they are unread.
+  int64_t segments_short_ = 0;
   // Deletes one segment per step, so that the disk executor can create the next segment in between.
   Progress DeleteSegment();
   // Whether this is a full follower whose leader has dropped the segment.
@@ -145,19 +161,21 @@ class Retention final {
   bool IsOutsideSizeLimit(const SegmentFile& segment) const;
   bool IsHeldByLightQueue(const SegmentFile& segment) const;
   bool ExceedsSizeLimit(const SegmentFile& segment) const;
-  // Whether a topic with its own retention time needs the segment, or may need it.
-  bool IsHeldByTopic(const SegmentFile& segment) const;
+  // Whether a topic with its own retention time needs the log below `end`, or may need it.
+  bool IsHeldByTopic(LogOffset end) const;
+  bool IsUnread(LogOffset end) const;
   // Whether consumers lose nothing with the segment, given that the archive ends at `archived_end`.
   bool IsReplacedByArchive(const SegmentFile& segment, LogOffset archived_end) const;
   void UpdateRetainedFrom();
   void RecordLoss(LogOffset below);
   Status SaveLoss();
   bool IsDeleteHour() const;
-  Progress TrimQueuesAndIndex();
 
   Dependencies deps_;
   SnapshotCell<RetentionRules> rules_;
   SnapshotCell<LeaderRetention> leader_;
+  SnapshotCell<UnreadHold> unread_;
+  std::atomic<int64_t> reserve_bytes_{0};
   std::atomic<double> log_used_ratio_{0};
   std::atomic<double> root_used_ratio_{0};
   std::atomic<double> limited_ratio_{0};
@@ -179,14 +197,10 @@ class Retention final {
   std::weak_ptr<SegmentFile> announced_segment_;  // The segment last announced to the listeners.
   std::set<std::string> pending_releases_;        // Listeners that have not released it yet.
   Lifetime release_lifetime_;                     // Renewed for each segment.
-  LogOffset trimmed_to_{0};                       // Queues and index are trimmed up to here.
-  LogOffset trim_target_{0};
-  bool removing_files_ = false;
   bool awaits_checkpoint_ = false;
-  std::vector<std::shared_ptr<ConsumeQueue>> queues_to_trim_;
   LogThrottle kept_log_throttle_;
   Timer timer_;
-  CoalescedTask trim_task_;
+  QueueTrimmer trimmer_;
   CoalescedTask delete_task_;
 };
 

@@ -29,7 +29,7 @@ void TopicExpiry::Fingerprint::Add(const OffsetRange& range) {
   if (range.min < range.max) ++nonempty_queues;
 }
 
-WallTime TopicExpiry::CutoffFor(std::chrono::hours time) const { return deps_.clock.Wall() - time; }
+WallTime TopicExpiry::CutoffFor(std::chrono::hours time) const { return deps_.expiry_clock.Now() - time; }
 
 TopicExpiry::Scan TopicExpiry::NewScan() const {
   return {.times = times_.Get(), .log_end = deps_.commit_log.dispatched()};

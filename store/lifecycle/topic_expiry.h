@@ -19,6 +19,7 @@
 #include "store/api/store_options.h"
 #include "store/api/topic_retention.h"
 #include "store/archive/catalog_log.h"
+#include "store/lifecycle/expiry_clock.h"
 #include "store/lifecycle/light_queue_hold.h"
 #include "store/log/commit_log.h"
 #include "store/queue/queue_table.h"
@@ -34,6 +35,7 @@ class TopicExpiry final : public TopicRetention {
  public:
   struct Dependencies {
     Clock& clock;
+    const ExpiryClock& expiry_clock;
     Executor& disk_executor;
     const CommitLog& commit_log;
     QueueTable& queues;

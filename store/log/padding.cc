@@ -7,17 +7,22 @@
 #include "common/base/bytes.h"
 #include "common/base/check.h"
 #include "common/message/sys_flag.h"
+#include "store/api/inner_batch.h"
 
 namespace orbitmq::store {
 namespace {
 
+constexpr std::string_view kPaddingTopic = "-";
+
+HostAddress PaddingHost() { return *ParseHostAddress("127.0.0.1", 1); }
+
 RecordDraft PaddingDraft(int64_t body_bytes, WallTime born_time, RecordCrc crc) {
   const std::string body(static_cast<size_t>(body_bytes), '\0');
   RecordFields fields;
-  fields.topic = "-";
+  fields.topic = kPaddingTopic;
   fields.sys_flag = static_cast<int32_t>(TransactionType::kRollback);
   fields.born_time = born_time;
-  fields.born_host = fields.store_host = *ParseHostAddress("127.0.0.1", 1);
+  fields.born_host = fields.store_host = PaddingHost();
   fields.body = body;
   RecordDraft draft{.bytes = {}, .record_count = 0, .crc = crc};
   ORBITMQ_CHECK(AppendRecord(fields, draft).ok(), "padding exceeds the largest record");
@@ -29,9 +34,18 @@ RecordDraft PaddingDraft(int64_t body_bytes, WallTime born_time, RecordCrc crc) 
 int64_t PaddingBytesMin(RecordCrc crc) { return std::ssize(PaddingDraft(0, {}, crc).bytes); }
 
 std::string EncodePadding(LogOffset at, int64_t bytes, WallTime store_time, RecordCrc crc) {
-  RecordDraft draft = PaddingDraft(bytes - PaddingBytesMin(crc), store_time, crc);
-  PatchRecord(draft.bytes.data(), {.queue_offset = {0}, .log_offset = at, .store_time = store_time}, crc);
+  return EncodePadding({at, bytes, store_time}, store_time, crc);
+}
+
+std::string EncodePadding(const PaddingRequest& padding, WallTime store_time, RecordCrc crc) {
+  RecordDraft draft = PaddingDraft(padding.bytes - PaddingBytesMin(crc), padding.newest_message, crc);
+  PatchRecord(draft.bytes.data(), {.queue_offset = {0}, .log_offset = padding.at, .store_time = store_time},
+              crc);
   return std::move(draft.bytes);
+}
+
+bool IsPadding(const MessageView& record) {
+  return !IsQueued(record.sys_flag) && record.topic == kPaddingTopic && record.store_host == PaddingHost();
 }
 
 Padding PaddingAgainstForgery(const RecordDraft& draft, LogOffset end) {

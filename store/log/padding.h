@@ -4,6 +4,7 @@
 #include <string>
 
 #include "common/message/message_codec.h"
+#include "store/api/message_store.h"
 
 namespace orbitmq::store {
 
@@ -13,6 +14,14 @@ namespace orbitmq::store {
 int64_t PaddingBytesMin(RecordCrc crc);
 // `bytes` is from PaddingBytesMin to the size of the largest body.
 std::string EncodePadding(LogOffset at, int64_t bytes, WallTime store_time, RecordCrc crc);
+// Its born time is `padding.newest_message`.
+std::string EncodePadding(const PaddingRequest& padding, WallTime store_time, RecordCrc crc);
+// No producer can forge padding, because it has a store host of its own.
+bool IsPadding(const MessageView& record);
+// A time after which no message before this record was stored.
+inline WallTime NewestBefore(const MessageView& record) {
+  return IsPadding(record) ? record.born_time : record.store_time;
+}
 
 // Bytes of padding around a draft; 0 for none.
 struct Padding {

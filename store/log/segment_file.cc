@@ -65,6 +65,20 @@ Status SegmentFile::Read(LogOffset at, std::span<char> out) const {
                                        ", expected ", bytes_, " bytes")};
 }
 
+Status SegmentFile::WriteSparse(LogOffset at, std::string_view bytes) {
+  constexpr size_t kHoleBytesMin = size_t{64} << 10;
+  static constexpr char kZeros[kHoleBytesMin] = {};
+  while (!bytes.empty()) {
+    const size_t data_bytes = std::min(bytes.size(), bytes.find(std::string_view(kZeros, kHoleBytesMin)));
+    const std::string_view pieces[] = {bytes.substr(0, data_bytes)};
+    if (Status s = Write(at, pieces); !s.ok()) return s;
+    const size_t next = std::min(bytes.size(), bytes.find_first_not_of('\0', data_bytes));
+    at += static_cast<int64_t>(next);
+    bytes.remove_prefix(next);
+  }
+  return {};
+}
+
 Result<std::shared_ptr<const Mapping>> SegmentFile::GetMapping() {
   // The only system call made under a leaf lock. It happens once per segment, and a duplicate mapping would
   // cost more.

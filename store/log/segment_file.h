@@ -55,6 +55,8 @@ class SegmentFile final {
   bool Resident(LogOffset at, size_t count);
   // Releases the mapping. It is unmapped once no reader holds its bytes; the next Pin creates a new one.
   void Unmap();
+  // Skips long runs of zeros, so that they take no disk space. The file must have zeros there already.
+  Status WriteSparse(LogOffset at, std::string_view bytes);
   Status Sync() { return file_->Sync(); }
   // Gives the page cache a hint for [begin, end), which must be within this segment.
   void Advise(LogOffset begin, LogOffset end, Access access) const {

@@ -45,6 +45,7 @@ void LogWriter::ResetBatch() {
   write_batch_.reencoded.clear();
   write_batch_.padding.clear();
   write_batch_.removal.reset();
+  write_batch_.sparse = false;
 }
 
 LogWriter::WriteResult LogWriter::WriteSome(std::span<AppendRequest> batch, MonoTime now) {
@@ -56,8 +57,9 @@ LogWriter::WriteResult LogWriter::WriteSome(std::span<AppendRequest> batch, Mono
         write_batch_.end - write_batch_.begin >= kBytesPerWrite)
       break;
     AppendRequest& request = batch[written.request_count];
+    if (write_batch_.sparse || (request.padding != nullptr && !write_batch_.staged.empty())) break;
     if (RejectIfNotWritable(request)) continue;
-    if (request.draft.bytes.empty()) {
+    if (request.draft.bytes.empty() && request.padding == nullptr) {
       StagedAppend& staged = write_batch_.staged.emplace_back();
       staged.request = &request;
       staged.end = write_batch_.end;
@@ -115,6 +117,7 @@ void LogWriter::AddPadding(WriteBatch& write_batch, int64_t bytes) {
 
 // Stages or rejects the request. Returns false, and changes nothing, if it needs more than `available` bytes.
 bool LogWriter::TryStage(WriteBatch& write_batch, AppendRequest& request, int64_t available) {
+  if (request.padding != nullptr) return TryStagePadding(write_batch, request, available);
   DraftWithOffsets* reencoded = nullptr;
   if (request.draft.offsets_in_properties) {
     auto with_offsets = AddOffsetProperties(request, offsets_, deps_.options);
@@ -137,6 +140,26 @@ bool LogWriter::TryStage(WriteBatch& write_batch, AppendRequest& request, int64_
   Stage(write_batch, request, draft, reencoded != nullptr ? reencoded->message_count : draft.record_count);
   if (reencoded != nullptr) reencoded->end = write_batch.end;
   AddPadding(write_batch, padding.after);
+  return true;
+}
+
+bool LogWriter::TryStagePadding(WriteBatch& write_batch, AppendRequest& request, int64_t available) {
+  PaddingRequest& padding = *request.padding;
+  if (padding.at != write_batch.end) {
+    request.done(Status(StatusCode::kFailedPrecondition, "the log has grown").WithPersisted(Persisted::kNo));
+    return true;
+  }
+  if (padding.bytes > available) {
+    padding.at += available + kFillerHeaderBytes;
+    return false;
+  }
+  write_batch.pieces.push_back(write_batch.padding.emplace_back(
+      EncodePadding(padding, write_batch.store_time, deps_.options.record_crc)));
+  write_batch.end += padding.bytes;
+  write_batch.sparse = true;
+  StagedAppend& staged = write_batch.staged.emplace_back();
+  staged.request = &request;
+  staged.end = write_batch.end;
   return true;
 }
 
@@ -195,8 +218,10 @@ Status LogWriter::ZeroRange(SegmentFile& active, LogOffset begin, LogOffset end)
 }
 
 void LogWriter::Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime before) {
-  const bool writes = !write_batch.pieces.empty();
-  if (Status s = writes ? active.Write(write_batch.begin, write_batch.pieces) : Status(); !s.ok()) {
+  const Status s = write_batch.pieces.empty() ? Status()
+                   : write_batch.sparse       ? active.WriteSparse(write_batch.begin, write_batch.pieces[0])
+                                              : active.Write(write_batch.begin, write_batch.pieces);
+  if (!s.ok()) {
     // The result reports that nothing was stored, so recovery must not find any part of the batch.
     const Status zeroed = ZeroRange(active, write_batch.begin, write_batch.end);
     if (s.code() != StatusCode::kResourceExhausted || !zeroed.ok()) deps_.write_state.Fail(s);
@@ -216,7 +241,8 @@ void LogWriter::Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime be
   deps_.commit_log.AdvanceAppended(write_batch.end);
   const MonoTime after = deps_.clock.Monotonic();
   append_us_max_.store(std::max(append_us_max(), Micros(after - before)), std::memory_order_relaxed);
-  append_bytes_.fetch_add(write_batch.end - write_batch.begin, std::memory_order_relaxed);
+  if (!write_batch.sparse)
+    append_bytes_.fetch_add(write_batch.end - write_batch.begin, std::memory_order_relaxed);
   std::optional<WakeBatch> wakes;
   for (size_t i = 0; i < write_batch.staged.size(); ++i) {
     if (i % kCompletionsPerWake == 0) wakes.emplace();

@@ -80,6 +80,7 @@ class LogWriter final {
     std::list<std::string> padding;         // And into these.
     // Set if the last record removes queues. The batch ends there, because later queue offsets restart at 0.
     std::optional<TopicCommand> removal;
+    bool sparse = false;  // It consists of one PaddingRequest.
   };
 
   bool RejectIfNotWritable(AppendRequest& request);
@@ -87,6 +88,7 @@ class LogWriter final {
   void AddFiller(WriteBatch& write_batch, int64_t left);
   void AddPadding(WriteBatch& write_batch, int64_t bytes);
   bool TryStage(WriteBatch& write_batch, AppendRequest& request, int64_t available);
+  bool TryStagePadding(WriteBatch& write_batch, AppendRequest& request, int64_t available);
   void Stage(WriteBatch& write_batch, AppendRequest& request, RecordDraft& draft, int64_t message_count);
   static Status ZeroRange(SegmentFile& active, LogOffset begin, LogOffset end);
   void Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime before);

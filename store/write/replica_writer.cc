@@ -5,6 +5,7 @@
 
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "store/log/padding.h"
 
 namespace orbitmq::store {
 namespace {
@@ -13,6 +14,14 @@ namespace {
 constexpr size_t kWriteStepBytes = size_t{4} << 20;
 // A larger chunk is part of a stream: the log executor writes it while the caller reads the next one.
 constexpr size_t kInlineWriteBytesMax = size_t{32} << 10;
+
+bool EndsWithPadding(const ReplicaChunk& chunk) {
+  const int64_t last = chunk.last_record - chunk.begin;
+  if (last < 0 || last >= std::ssize(chunk.bytes)) return false;
+  const auto record =
+      DecodeMessage(std::string_view(chunk.bytes).substr(static_cast<size_t>(last)), BodyCheck::kTrust);
+  return record.ok() && IsPadding(*record);
+}
 
 }  // namespace
 
@@ -127,7 +136,9 @@ bool ReplicaWriter::Write(Pending& pending) {
     return true;
   }
   const std::string_view pieces[] = {chunk.bytes};
-  if (Status s = active->Write(chunk.begin, pieces); !s.ok()) {
+  if (Status s = EndsWithPadding(chunk) ? active->WriteSparse(chunk.begin, chunk.bytes)
+                                        : active->Write(chunk.begin, pieces);
+      !s.ok()) {
     deps_.log.Error("append to the commit log failed",
                     {{"status", s.ToString()}, {"log_offset", chunk.begin.value}});
     if (s.code() == StatusCode::kResourceExhausted) {

@@ -10,6 +10,7 @@ orbitmq_test(NAME broker_test
     admin/broker_metrics_test.cc
     admin/broker_stats_test.cc
     admin/cleaning_test.cc
+    stats/unread_hold_test.cc
     admin/config_update_test.cc
     admin/relay_test.cc
     clients/parked_requests_test.cc

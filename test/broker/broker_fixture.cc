@@ -151,6 +151,7 @@ BrokerOptions BrokerFixture::Options() {
   options.max_message_size = 1 << 20;
   options.max_hash_slot_num = 1000;
   options.max_index_num = 4000;
+  options.clock_jump_delay = {};  // Tests move the wall clock to let time pass.
   options.tls.mode = net::TlsMode::kDisabled;
   return options;
 }

@@ -45,7 +45,8 @@ BROKER_SUBJECTS = [
     ("Consumers", "concepts/consumer-groups.md",
      "Consumer|channelExpired|ResetOffset|litePull|Polling|maxTransfer"),
     ("Durability", "concepts/delivery-guarantees.md", "[fF]lush|PropCRC"),
-    ("Retention and disk usage", "concepts/storage.md", "^disk|fileReserved|retention|deleteWhen|cleanFile"),
+    ("Retention and disk usage", "concepts/storage.md",
+     "^disk|fileReserved|retention|deleteWhen|cleanFile|clockJump"),
     ("Storage", "concepts/storage.md",
      "[sS]torePath|^mappe|maxMessageSize|Index|HashSlot|QueryMax|waitTimeMillsInSendQueue|FormatLevel"),
 ]

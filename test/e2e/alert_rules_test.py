@@ -115,6 +115,17 @@ def tiered_storage_alerts_and_panels(promtool):
     run_promtool(promtool, {"interval": "1m", "input_series": series, "promql_expr_test": checks})
 
 
+def held_messages_alert_once_and_name_their_holder(promtool):
+    """The series are synthetic; broker_metrics_test.cc checks a broker's."""
+    labels = 'cluster="c",topic="orders",consumer_group="billing"'
+    rows = [{"series": f'rocketmq_unread_held_bytes{{{labels},instance="{host}"}}', "values": "1024x10"}
+            for host in ("master", "slave")]
+    firing = 'ALERTS{alertstate="firing",alertname="OrbitMQUnreadMessagesHeld"}'
+    check = {"expr": f"count by (cluster, topic, consumer_group) ({firing})", "eval_time": "6m",
+             "exp_samples": [{"labels": f"{{{labels}}}", "value": 1}]}
+    run_promtool(promtool, {"interval": "1m", "input_series": rows, "promql_expr_test": [check]})
+
+
 def backup_alerts(promtool):
     """The series are synthetic; generated_cluster.py checks a broker's."""
     def series(name, group, host, values):
@@ -153,6 +164,7 @@ def main():
     report.case("every_fault_has_a_case", every_fault_has_a_case)
     report.case("tiered_storage_alerts_and_panels", tiered_storage_alerts_and_panels, promtool)
     report.case("backup_alerts", backup_alerts, promtool)
+    report.case("held_messages_alert", held_messages_alert_once_and_name_their_holder, promtool)
     for scenario in EXPECTED:
         report.case(scenario, check_scenario, promtool, scenario)
     return report.finish()

@@ -4,7 +4,7 @@
 
 Every query of the dashboard must return data, and every alert must fire when it is provoked. The rules run
 with seconds in place of minutes. The cases build on each other. This cluster has no bucket, so
-alert_rules_test.py covers the alerts and panels of tiered storage and backups.
+alert_rules_test.py covers the alerts and panels of tiered storage and backups, and the one that takes days.
 
 usage: monitoring_test.py MQNAMESRV MQBROKER E2E_CLIENT MQADMIN PROMETHEUS_DIR
 """
@@ -57,7 +57,8 @@ class Monitored:
         self.certificates = f"{sandbox.workdir}/certificates"
         make_certificates(self.certificates, days=31)
         self.group = Group(sandbox, broker_settings=(
-            *BROKER_SETTINGS, *SMALL_STORE, f"tls.server.certPath={self.certificates}/server.pem",
+            *BROKER_SETTINGS, *SMALL_STORE, "cleanFileForciblyEnable=true",
+            f"tls.server.certPath={self.certificates}/server.pem",
             f"tls.server.keyPath={self.certificates}/server.key"))
         targets = [target for machine in self.group.machines
                    for target in (f"{machine.broker_name}:5557", f"{machine.namesrv_name}:5558")]
@@ -247,7 +248,8 @@ def dead_master_alerts(cluster):
 
 
 def every_alert_was_provoked(cluster):
-    expected = set(re.findall(r"alert: (?!OrbitMQArchive|OrbitMQBackup)(\w+)", RULES.read_text()))
+    expected = set(re.findall(r"alert: (?!OrbitMQ(?:Archive|Backup|UnreadMessagesHeld))(\w+)",
+                              RULES.read_text()))
     assert cluster.provoked == expected, cluster.provoked
 
 

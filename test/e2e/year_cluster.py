@@ -25,8 +25,9 @@ GROUP = "broker-a"
 DISK_MIB = 96
 SIZES = (f"mappedFileSizeCommitLog={2 * MIB}", "maxMessageSize=262144", "mappedFileSizeConsumeQueue=20000",
          "mappedFileSizeTimerLog=52000", "maxHashSlotNum=1000", "maxIndexNum=5000", "maxLightQueues=400",
-         # A new master expires no lite topic for this long by its monotonic clock, which takes no steps.
-         "minLiteTTl=5000")
+         # A new master expires no lite topic for this long, and no broker follows a step of the wall clock
+         # for this long. Both go by the monotonic clock, which takes no steps.
+         "minLiteTTl=5000", "clockJumpDelay=0")
 LIFECYCLE_DAYS = 45  # The generated retention is 30 days.
 RECOVERY_SECONDS = 120
 GET_ROUTE = 105

@@ -170,6 +170,7 @@ class GrpcLeaseRetentionTest : public GrpcLeaseTest {
     first_options_.max_message_size = 32 << 10;
     first_options_.mapped_file_size_commit_log = 112 << 10;
     first_options_.file_reserved_time = 1;
+    first_options_.written.emplace("fileReservedTime");
   }
 };
 

@@ -57,6 +57,7 @@ orbitmq_program(NAME orbitmq_sim_run
     groups/manual_commit_load.cc
     groups/ordered_load.cc
     groups/retention_load.cc
+    groups/unread_episode.cc
     lite/lite_checker.cc
     lite/lite_consumers.cc
     lite/lite_load.cc

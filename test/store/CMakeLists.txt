@@ -29,6 +29,9 @@ orbitmq_test(NAME store_test
     index/key_query_test.cc
     lifecycle/corrupt_tail_test.cc
     lifecycle/deletion_rules_test.cc
+    lifecycle/disk_state_test.cc
+    lifecycle/expiry_clock_test.cc
+    lifecycle/segment_closer_test.cc
     lifecycle/zeros_in_properties_test.cc
     lifecycle/full_disk_start_test.cc
     lifecycle/missing_log_test.cc

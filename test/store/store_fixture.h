@@ -70,6 +70,7 @@ class StoreHarness {
     options.queue_file_units = 30;
     options.index_slots = 100;
     options.index_entries = 400;
+    options.delete_unexpired = true;  // Many tests make the store delete segments by filling its disk.
   }
   virtual ~StoreHarness() { Destroy(); }
 

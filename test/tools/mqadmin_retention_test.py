@@ -17,7 +17,7 @@ from harness import case
 
 # Without record CRCs, the test can change the store times in the log.
 SETTINGS = (",enabledAppendPropCRC=false,mappedFileSizeCommitLog=131072,maxMessageSize=32768,"
-            "retentionBytes=1000000,fileReservedTime=2")
+            "retentionBytes=1000000,fileReservedTime=2,clockJumpDelay=0")
 RECORD_MAGIC = 0xDAA320A7
 STORE_TIME_AT = 56
 
@@ -78,6 +78,26 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     fixture.run("deleteExpiredCommitLog", "-b", fixture.broker)
     fixture.until(lambda: not (fixture.workdir / "data" / "commitlog" / ("0" * 20)).exists())
     assert "topic audit" not in fixture.call("doctor").stdout
+
+
+@case
+def default_retention_keeps_unread_messages_and_doctor_names_the_group(fixture):
+    settings = SETTINGS.replace(",fileReservedTime=2", "")
+    fixture.broker_process.stop()
+    shutil.rmtree(fixture.workdir / "data")
+    fixture.start_broker(settings)
+    orders = fixture.topic("orders")
+    fixture.run("produce", "-t", orders, input="read\n")
+    fixture.until(lambda: fixture.run("consume", "-t", orders, "-g", "billing", "-e").stdout == "read\n")
+    fixture.run("produce", "-t", orders, input="unread\n")
+    fixture.broker_process.stop()
+    backdate_log(fixture, 100)
+    fixture.start_broker(settings)
+    finding = f"group billing has unread messages in topic {orders} that are up to 100 hours old"
+    fixture.until(lambda: finding in fixture.call("doctor").stdout)
+    plan = fixture.json("updateBrokerConfig", "-c", CLUSTER, "-k", "fileReservedTime", "-v", 96, "--dry-run")
+    assert plan["expiresMessages"], plan
+    assert fixture.run("consume", "-t", orders, "-g", "billing", "-e").stdout == "unread\n"
 
 
 @case

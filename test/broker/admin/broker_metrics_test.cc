@@ -50,6 +50,21 @@ class BrokerMetricsTest : public BrokerFixture {
   std::unique_ptr<Executor> scraper_io_ = scraper_.NewExecutor({"io", ExecutorKind::kIo});
 };
 
+TEST_F(BrokerMetricsTest, OldUnreadMessages_NameTheirGroupAndTopic) {
+  Start(WithExporter());
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(Send().code, 0);
+  ASSERT_EQ(Pull().code, 0);
+  ASSERT_EQ(CommitOffset("T", 1).code, 0);
+  const auto held = [this] {
+    Run(std::chrono::seconds(11));
+    return Value(Get(),
+                 Series("rocketmq_unread_held_bytes", R"(topic="T",consumer_group="G",is_system="false")"));
+  };
+  EXPECT_EQ(held(), "none");
+  broker_host_.skew += std::chrono::hours(49);
+  EXPECT_GT(ParseInt<int64_t>(held()).value_or(0), 0);
+}
+
 TEST_F(BrokerMetricsTest, FullDisk_DelayedMessagesAndTimersAreOverdueUntilTheyAreDelivered) {
   Start(WithExporter());
   const auto overdue_s = [this](std::string_view name, std::string_view labels = {}) {

@@ -101,6 +101,7 @@ TEST_F(GroupRetentionTest, DeposedMaster_HidesNothingByItsOutdatedTable) {
 }
 
 TEST_F(GroupRetentionTest, SlaveDeletedHeldSegments_TheCompleteSlaveIsElected) {
+  ASSERT_EQ(UpdateConfig(Master(), "cleanFileForciblyEnable=true"), 0);
   SetReserveHours(720);
   ASSERT_EQ(Send(Master(), 5), 5);
   FillSegments();
@@ -119,6 +120,54 @@ TEST_F(GroupRetentionTest, SlaveDeletedHeldSegments_TheCompleteSlaveIsElected) {
   RunSeconds(2);
   EXPECT_EQ(GroupState().master_broker_id, 3);
   EXPECT_EQ(QueueStart(Master()), 0);
+}
+
+TEST_F(GroupRetentionTest, UnreadMessages_StayOnEveryReplica_UntilTheMasterDropsThem) {
+  ASSERT_EQ(Send(Master(), 5), 5);
+  Commit(1);
+  FillSegments();
+  // The group's table must not make the other retention options count as set.
+  ASSERT_EQ(UpdateConfig(Master(), "retentionBytes=900000000"), 0);
+  AdvanceAllClocks(hours(100));
+  for (auto& broker : brokers_) Call(broker->address(), net::BareRequest(Code::kDeleteExpiredCommitlog));
+  RunSeconds(25);
+  ExpectQueueStartEverywhere(0);
+  const auto epoch = GroupState().master_epoch;
+  FillDisk(At(Slave().broker_address), 78);
+  RunSeconds(5);
+  ExpectQueueStartEverywhere(0);
+  FillDisk(Master(), 78);
+  RunSeconds(15);
+  ExpectQueueStartEverywhere(5);
+  EXPECT_EQ(GroupState().master_epoch, epoch);
+  for (const auto& replica : GroupState().in_sync_replicas) EXPECT_EQ(replica.reason.value_or(""), "");
+}
+
+TEST_F(GroupRetentionTest, SlaveDroppedUnreadMessages_TheCompleteSlaveIsElected) {
+  ASSERT_EQ(Send(Master(), 5), 5);
+  Commit(1);
+  FillSegments();
+  sim::BrokerNode& incomplete = At(GroupState().in_sync_replicas[1].broker_address);
+  AdvanceAllClocks(hours(100));
+  RunSeconds(12);
+  FillDisk(incomplete, 86);
+  RunSeconds(3);
+  FillDisk(incomplete, 10);
+  RunSeconds(3);
+  ASSERT_EQ(QueueStart(incomplete), 5);
+  Kill(Master());
+  RunSeconds(2);
+  EXPECT_EQ(QueueStart(Master()), 0);
+}
+
+TEST_F(GroupRetentionTest, QuietGroup_EveryReplicaDeletesExpiredMessages) {
+  ASSERT_EQ(Send(Master(), 5), 5);
+  RunSeconds(2);
+  AdvanceAllClocks(hours(100));
+  for (auto& broker : brokers_) Call(broker->address(), net::BareRequest(Code::kDeleteExpiredCommitlog));
+  RunSeconds(45);
+  ExpectQueueStartEverywhere(5);
+  EXPECT_EQ(Send(Master(), 1), 1);
 }
 
 TEST_F(GroupRetentionTest, DisksFillTogether_MasterKeepsItsRole) {

@@ -111,6 +111,7 @@ TEST_F(ReserveTimeTest, Slave_HoldsAndHidesLikeItsMaster) {
     options.max_message_size = 32 << 10;
     options.mapped_file_size_commit_log = 112 << 10;
     options.file_reserved_time = 1;
+    options.written.emplace("fileReservedTime");
     options.delete_when = "0;1;2;3;4;5;6;7;8;9;10;11;12;13;14;15;16;17;18;19;20;21;22;23";
     return options;
   };

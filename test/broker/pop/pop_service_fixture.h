@@ -28,6 +28,7 @@ class PopServiceTest : public PopFixture {
     options.mapped_file_size_commit_log = 112 << 10;
     options.mapped_file_size_consume_queue = 2000 * 20;
     options.file_reserved_time = 1;
+    options.written.emplace("fileReservedTime");
     return options;
   }
   // Starts the broker, creates topic T with two queues, and sends each letter as one message to queue 0.

@@ -19,6 +19,8 @@ class RetentionHoldTest : public PopServiceTest, public testing::WithParamInterf
     options.max_message_size = 32 << 10;
     options.mapped_file_size_commit_log = 112 << 10;
     options.file_reserved_time = 1;
+    options.written.emplace("fileReservedTime");
+    options.clean_file_forcibly_enable = true;
     options.message_delay_level = "1s 5h";
     options.transaction_timeout = hours(5);
     return options;

@@ -113,6 +113,7 @@ class ServicesScenario final : public ModelCluster<RoleChangeTest> {
     options.timer_roll_window_slot = window_slots_;
     options.mapped_file_size_timer_log = 4096;
     options.file_reserved_time = expiring_ ? 1 : 10'000;
+    options.written.emplace("fileReservedTime");
     options.delete_when = "0";
     for (int hour = 1; hour < 24; ++hour) StrAppend(options.delete_when, ";", hour);
   }

@@ -414,6 +414,7 @@ TEST_F(TransactionsTest, ManyOverdueTransactions_OneProducerReceivesEveryCheck) 
 TEST_F(TransactionsTest, SegmentExpires_ItsOpenTransactionsAreDiscardedFirst) {
   BrokerOptions options = Options();
   options.file_reserved_time = 1;
+  options.written.emplace("fileReservedTime");
   Start(options);
   SendHalf("a");
   const std::string large(900 * 1024, 'x');

@@ -79,7 +79,7 @@ ElectedGroup& GroupCluster::AddGroup() {
     options.grpc_server_port = spec_.grpc_port;
     options.access = spec_.access;
     options.file_reserved_time = 1;
-    options.clean_file_forcibly_enable = false;
+    if (spec_.retention_written) options.written.emplace("fileReservedTime");
     options.delete_when = "";  // The hour would depend on the time zone of the real machine.
     group.replicas.push_back(&Add<BrokerNode>(spec, std::move(options), [](BrokerNode&, bool) {}));
   }

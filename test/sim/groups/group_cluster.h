@@ -38,7 +38,8 @@ struct GroupClusterSpec {
   net::AccessOptions access{};
   std::function<void(Node&)> install{};  // If set, called before the first start of each server.
   size_t groups = 2;
-  bool controllers = true;  // Without them, each group is a single broker.
+  bool controllers = true;        // Without them, each group is a single broker.
+  bool retention_written = true;  // Otherwise brokers treat their hour like the default time.
 };
 
 // Replica groups, three NameServers with embedded controllers, and the workloads' clients.

@@ -18,6 +18,7 @@
 #include "test/sim/groups/manual_commit_load.h"
 #include "test/sim/groups/ordered_load.h"
 #include "test/sim/groups/retention_load.h"
+#include "test/sim/groups/unread_episode.h"
 #include "test/sim/pop_cluster.h"
 
 namespace orbitmq::sim {
@@ -28,7 +29,8 @@ using std::chrono::seconds;
 
 class GroupRun final {
  public:
-  explicit GroupRun(const SimulationOptions& options) : seed_(options.seed), cluster_(options) {}
+  explicit GroupRun(const SimulationOptions& options)
+      : seed_(options.seed), cluster_(options, {.retention_written = !KeepsUnread()}) {}
 
   SimulationReport Run() {
     static constexpr Episode kEpisodes[] = {{"outage", &GroupRun::CauseOutage},
@@ -46,6 +48,11 @@ class GroupRun final {
       cluster_.world().log.Add(StrCat("episode ", episode.name, " strikes ", target.group.name));
       (this->*episode.run)(target);
       RecoverAndCheck();
+    }
+    if (KeepsUnread() && !cluster_.failed()) {
+      summary += " unread@b0";
+      targets_[0].retention.SetReserveTime(kShortReserveTime);
+      RunUnreadEpisode(cluster_, targets_[0].group);
     }
     SimulationReport report = ReportOf(cluster_.world());
     report.summary = StrCat(
@@ -79,6 +86,8 @@ class GroupRun final {
     void (GroupRun::*run)(Target&);
   };
 
+  // Independent of the first episode, which the seed also selects.
+  bool KeepsUnread() const { return seed_ % 5 < 2; }
   Random& random() { return cluster_.random(); }
   template <class Kind>
   Kind& AnyOf(const std::vector<Kind*>& nodes) {

@@ -136,6 +136,21 @@ TEST_F(ArchiveTest, Upload_InterruptedAndNeverRepeated_LeavesNoOrphans) {
   EXPECT_EQ(DataObjects(), 0);
 }
 
+TEST_F(ArchiveTest, ClockJumps_ExpiresNothingUntilTheDelayHasPassed) {
+  options.clock_jump_delay = minutes(10);
+  Start();
+  AddSegments(1);
+  RunFor(minutes(1));
+  const auto objects = DataObjects();
+  ASSERT_GT(objects, 0);
+  Pass(hours(1000));
+  RunFor(minutes(8));
+  EXPECT_EQ(store().Range({"T", 0})->min.value, 0);
+  EXPECT_EQ(DataObjects(), objects);
+  RunFor(minutes(3));
+  EXPECT_GT(store().Range({"T", 0})->min.value, 0);
+}
+
 TEST_F(ArchiveTest, Upload_KeepsFailing_DoesNotFillTheBucket) {
   Start();
   bucket_.behavior.fault_of = [](const sim::BucketRequest& request) {

@@ -11,9 +11,10 @@ namespace {
 
 TEST(JudgeSegmentTest, EachKindOfSegment_OnEachKindOfDisk) {
   using enum DeletionVerdict;
-  static constexpr DiskFacts kDisks[] = {{.may_force = true},
-                                         {.nearly_full = true},
-                                         {.nearly_full = true, .may_force = true, .must_force = true}};
+  static constexpr DiskFacts kDisks[] = {
+      {.may_force = true},
+      {.nearly_full = true, .short_of_space = true},
+      {.nearly_full = true, .may_force = true, .must_force = true, .short_of_space = true}};
   const struct {
     SegmentFacts segment;
     DeletionVerdict verdicts[std::size(kDisks)];
@@ -21,6 +22,9 @@ TEST(JudgeSegmentTest, EachKindOfSegment_OnEachKindOfDisk) {
       {{}, {kKeep, kKeep, kForced}},
       {{.expired = true}, {kExpired, kExpired, kExpired}},
       {{.expired = true, .held_by_topic = true}, {kKeep, kKeep, kExpired}},
+      {{.unread = true}, {kKeep, kKeep, kForced}},
+      {{.expired = true, .unread = true}, {kKeep, kUnread, kUnread}},
+      {{.expired = true, .held_by_topic = true, .unread = true}, {kKeep, kKeep, kUnread}},
       {{.over_size = true, .held_by_topic = true}, {kOverSize, kOverSize, kOverSize}},
       {{.expired = true, .over_size = true, .awaits_upload = true}, {kKeep, kKeep, kForced}},
       {{.held_by_topic = true, .archived = true, .replaced = true}, {kKeep, kArchived, kArchived}},

@@ -37,6 +37,8 @@ struct RetentionChange {
   Settings after;
   Settings runtime;
   std::optional<proto::ArchiveReportBody> archive{};  // nullopt without tiered storage.
+  // Any retention time, even a longer one, also applies to the unread messages that the default keeps.
+  bool ends_unread_hold = false;
 
   int64_t HoursOf(const Settings& settings) const {
     return std::max(IntegerSetting(settings, "fileReservedTime"),
@@ -46,7 +48,7 @@ struct RetentionChange {
 
 std::string ExpiryByAge(const RetentionChange& change, int64_t now_ms) {
   const int64_t hours = change.HoursOf(change.after);
-  if (hours < 0 || hours >= change.HoursOf(change.before)) return {};
+  if (hours < 0 || (hours >= change.HoursOf(change.before) && !change.ends_unread_hold)) return {};
   int64_t oldest_ms = IntegerSetting(change.runtime, "earliestMessageTimeStamp");
   if (oldest_ms <= 0) oldest_ms = now_ms;
   if (change.archive) {
@@ -143,6 +145,10 @@ std::string DescribeExpiry(Cluster& cluster, const std::vector<Endpoint>& broker
     if (by_group.contains(name)) continue;
     RetentionChange change{before, before, stats[i]->table};
     change.after[setting.key] = setting.value;
+    change.ends_unread_hold =
+        change.runtime.contains("unreadHolder_0") &&
+        (setting.key == "fileReservedTime" ||
+         (setting.key == "tieredStoreFileReservedTime" && !before["tieredStoreUrl"].empty()));
     if (!before["tieredStoreUrl"].empty()) {
       const proto::GetArchiveReportRequestHeader all{.topics_max = proto::kArchiveTopicsListedMax};
       auto report = cluster.admin().Call(&net::ArchiveStub::GetReport, brokers[i], all);

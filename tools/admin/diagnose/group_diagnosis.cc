@@ -409,8 +409,7 @@ GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
     if (diagnosis.remedy.empty()) {
       diagnosis.remedy = snapshot.lite ? "increase the parent's lite.topic.expiration, or the retention"
                                        : "increase the retention (fileReservedTime, reserve.time or "
-                                         "tieredStoreFileReservedTime), and keep "
-                                         "disk usage below diskSpaceCleanForciblyRatio";
+                                         "tieredStoreFileReservedTime), or add disk space";
     }
   }
   if (!snapshot.filter_warning.empty()) {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "tools/admin/diagnose/replica_findings.h"
 #include "tools/admin/text/plural.h"
@@ -116,6 +117,63 @@ std::string RetentionOptionOf(const BrokerSnapshot& broker, std::string_view key
   return found == broker.config.end() ? "" : Printable(Trim(found->second));
 }
 
+std::string RuntimeValueOf(const BrokerSnapshot& broker, const std::string& key) {
+  const auto found = broker.runtime.find(key);
+  return found == broker.runtime.end() ? "" : found->second;
+}
+
+// Both show the same fileReservedTime, but only one of them has it written.
+void CompareUnreadHold(const BrokerSnapshot& slave, const BrokerSnapshot& master, FindingList& findings) {
+  const std::string own = RuntimeValueOf(slave, "keepsUnread");
+  const std::string theirs = RuntimeValueOf(master, "keepsUnread");
+  if (own.empty() || theirs.empty() || own == theirs ||
+      RetentionOptionOf(slave, "fileReservedTime") != RetentionOptionOf(master, "fileReservedTime"))
+    return;
+  findings.push_back({Severity::kWarning, LocationOf(slave),
+                      StrCat("a retention time is set only ", own == "true" ? "on the master" : "here",
+                             ", so only the other replica keeps unread messages and dead letters beyond it"),
+                      "set fileReservedTime and tieredStoreFileReservedTime on all replicas or on none"});
+}
+
+// An entry has the group, the topic, the age of the oldest message in hours, and the bytes of log from there.
+void ExamineUnreadHolders(const BrokerSnapshot& broker, FindingList& findings) {
+  // Slaves keep the same messages as their master.
+  for (size_t rank = 0; broker.id == kMasterId && rank < kRetentionTopicsNamedMax; ++rank) {
+    const std::string entry = RuntimeValueOf(broker, StrCat("unreadHolder_", rank));
+    const auto words = Split(entry, ' ');
+    if (words.size() != 4) return;
+    const bool dead = IsDlqTopic(words[1]);
+    const bool more =
+        rank + 1 == kRetentionTopicsNamedMax && broker.runtime.contains(StrCat("unreadHolder_", rank + 1));
+    findings.push_back(
+        {Severity::kWarning, broker.name,
+         StrCat("group ", Printable(words[0]), " has ",
+                dead ? "dead letters" : StrCat("unread messages in topic ", Printable(words[1])),
+                " that are up to ", Printable(words[2]), " hours old; they keep ",
+                RetentionSizeText(ParseDouble(words[3]).value_or(0)),
+                " of commit log from expiring, and are deleted once they have expired and the disk is short "
+                "of space",
+                more ? " (and more; see the metric rocketmq_unread_held_bytes)" : ""),
+         dead ? StrCat("resend or export them (mqadmin deadLetters -g ", ShellWord(words[0]),
+                       "), then run mqadmin purgeTopic -t ", ShellWord(words[1]))
+              : StrCat("start its consumers; if the group is abandoned: mqadmin deleteSubGroup -c ",
+                       ShellWord(broker.cluster), " -g ", ShellWord(words[0]), " -r true")});
+  }
+}
+
+void ExamineClockJump(const BrokerSnapshot& broker, FindingList& findings) {
+  const auto minutes = ParseInt<int64_t>(RuntimeValueOf(broker, "clockJumpMinutes"));
+  const auto wait = ParseInt<int64_t>(RuntimeValueOf(broker, "clockJumpWaitMinutes"));
+  if (!minutes || !wait) return;
+  findings.push_back(
+      {Severity::kWarning, LocationOf(broker),
+       StrCat("the clock has jumped forward by ",
+              *minutes < 120 ? Pluralize(*minutes, "minute") : Pluralize(*minutes / 60, "hour"),
+              "; retention keeps the messages that have expired by it for another ",
+              Pluralize(*wait, "minute")),
+       "if the clock is wrong, correct it before then; none if it is right, as after a suspend"});
+}
+
 // Reports where `broker` differs from `other`, which is its master or that of another group.
 void CompareRetention(const BrokerSnapshot& broker, const BrokerSnapshot& other, FindingList& findings) {
   for (const std::string_view key : proto::kRetentionOptions) {
@@ -163,7 +221,10 @@ void ExamineRetentionOptions(const ClusterSnapshot& snapshot, FindingList& findi
     ExamineOverriddenRetention(replicas, findings);
     const BrokerSnapshot& master = *replicas.front();  // They are sorted by id.
     if (master.id != kMasterId) continue;
-    for (const BrokerSnapshot* replica : replicas) CompareRetention(*replica, master, findings);
+    for (const BrokerSnapshot* replica : replicas) {
+      CompareRetention(*replica, master, findings);
+      CompareUnreadHold(*replica, master, findings);
+    }
     CompareRetention(master, *first_of_cluster.try_emplace(master.cluster, &master).first->second, findings);
   }
 }
@@ -239,6 +300,8 @@ void ExamineLiteExpiration(const BrokerSnapshot& broker, const proto::TopicReten
 }
 
 void ExamineLogHolder(const BrokerSnapshot& broker, FindingList& findings) {
+  ExamineUnreadHolders(broker, findings);
+  ExamineClockJump(broker, findings);
   const auto holder = broker.runtime.find("commitLogHeldBy");
   if (holder == broker.runtime.end()) return;
   findings.push_back(

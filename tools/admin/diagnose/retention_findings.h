@@ -24,7 +24,8 @@ std::vector<RetentionFinding> ExamineTopicRetention(const proto::TopicRetentionB
 void ExamineLiteExpiration(const BrokerSnapshot& broker, const proto::TopicRetentionBody& log,
                            FindingList& findings);
 
-// Reports what keeps a broker from deleting its oldest segment.
+// Reports what keeps a broker from deleting its oldest segment, or soon will: unread messages, dead letters,
+// a jump of its clock, or a hold inside the broker.
 void ExamineLogHolder(const BrokerSnapshot& broker, FindingList& findings);
 
 // Reports replicas, and replica groups of one cluster, that differ in proto::kRetentionOptions. Does no I/O.

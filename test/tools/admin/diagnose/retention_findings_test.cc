@@ -56,6 +56,36 @@ TEST(RetentionFindingsTest, RetentionOptionsDiffer_ReportsReplicasAndGroupsOfOne
   EXPECT_EQ(findings[2].severity, Severity::kHint);
 }
 
+TEST(RetentionFindingsTest, UnreadMessagesDeadLettersAndAClockJump_AreWarnings) {
+  BrokerSnapshot broker{.cluster = "c", .name = "a", .id = 0, .address = "host:1"};
+  broker.runtime = {{"unreadHolder_0", "billing orders 80 53687091200"},
+                    {"unreadHolder_1", "audit %DLQ%audit 49 100"},
+                    {"clockJumpMinutes", "6000"},
+                    {"clockJumpWaitMinutes", "59"}};
+  FindingList findings;
+  ExamineLogHolder(broker, findings);
+  ASSERT_EQ(findings.size(), 3u);
+  for (const Finding& finding : findings) EXPECT_EQ(finding.severity, Severity::kWarning);
+  EXPECT_TRUE(findings[0].what.starts_with(
+      "group billing has unread messages in topic orders that are up to 80 hours old; they keep 50 GiB"));
+  EXPECT_TRUE(findings[0].remedy.ends_with("mqadmin deleteSubGroup -c c -g billing -r true"));
+  EXPECT_TRUE(findings[1].what.starts_with("group audit has dead letters"));
+  EXPECT_TRUE(findings[2].what.starts_with("the clock has jumped forward by 100 hours"));
+}
+
+TEST(RetentionFindingsTest, RetentionTimeSetOnOneReplica_IsReportedAlthoughTheValuesAreEqual) {
+  ClusterSnapshot snapshot;
+  for (const BrokerId id : {0, 1}) {
+    snapshot.brokers.push_back({.cluster = "c", .name = "a", .id = id, .address = StrCat("host:", id)});
+    snapshot.brokers.back().config = {{"fileReservedTime", "72"}};
+    snapshot.brokers.back().runtime = {{"keepsUnread", id == 0 ? "true" : "false"}};
+  }
+  FindingList findings;
+  ExamineRetentionOptions(snapshot, findings);
+  ASSERT_EQ(findings.size(), 1u);
+  EXPECT_TRUE(findings[0].what.starts_with("a retention time is set only here"));
+}
+
 TEST(RetentionFindingsTest, TieredTopic_NeedsNoDiskSpace) {
   auto broker = BrokerWithSpaceFor200Hours();
   broker.topics = {{.oldest_age_ms = 1, .reserve_hours = 999, .tiered = true, .topic = "long"}};
