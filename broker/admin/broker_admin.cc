@@ -168,6 +168,9 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   options.broker_role = before->broker_role;
   options.broker_id = before->broker_id;
   const bool role_changes = role.role != before->broker_role || role.id != before->broker_id;
+  const bool removes_slave = std::ranges::any_of(*entries, RemovesLastSlave);
+  // The removal is saved elsewhere, so it must not need a configuration file.
+  if (options.total_replicas == before->total_replicas) std::erase_if(*entries, RemovesLastSlave);
   std::vector<ConfigEntry> shared;
   std::vector<ConfigEntry> local;
   for (const ConfigEntry& entry : *entries)
@@ -193,7 +196,7 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
     if (Contains(report.changed, "brokerPermission")) deps_.topics.RaiseVersion();
     if (deps_.on_reload) deps_.on_reload();
   }
-  if (std::ranges::any_of(local, RemovesLastSlave))
+  if (removes_slave)
     ForgetSecondCopy({deps_.env, deps_.options, deps_.store}, deps_.ha.status(), role.remark);
   if (role_changes) return ChangeRole(std::move(request), std::move(role), report.warning_reason);
   if (shared.empty()) return ReplyOk(request, std::move(role.remark), report.warning_reason);
