@@ -184,10 +184,15 @@ Progress AppendQueue::Step() {
   }
   RejectExpiredInBatch(now);
   deps_.stages.Enter(AppendStage::kWrite, now);
-  const LogWriter::WriteResult written = deps_.writer.WriteSome(std::span(batch_).subspan(next_), now);
-  RemoveFromCounts(std::span(batch_).subspan(next_, written.request_count));
-  next_ += written.request_count;
-  PublishOldestQueuedTime();
+  LogWriter::WriteResult written;
+  // Under SYNC_FLUSH a sync follows each step, so a slow disk would otherwise take only one write per sync.
+  do {
+    written = deps_.writer.WriteSome(std::span(batch_).subspan(next_), now);
+    RemoveFromCounts(std::span(batch_).subspan(next_, written.request_count));
+    next_ += written.request_count;
+    PublishOldestQueuedTime();
+  } while (deps_.options.flush_mode == FlushMode::kSync && next_ < batch_.size() && !written.rolled &&
+           written.outcome != LogWriter::Outcome::kNeedsSegment);
   const bool needs_segment = written.outcome == LogWriter::Outcome::kNeedsSegment;
   deps_.stages.Enter(needs_segment ? AppendStage::kDisk : AppendStage::kQueue, deps_.clock.Monotonic());
   deps_.on_appended();

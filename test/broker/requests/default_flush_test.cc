@@ -25,13 +25,16 @@ TEST_F(DefaultFlushTest, PowerLoss_KeepsEveryAcknowledgedMessage) {
   }
 }
 
-TEST_F(DefaultFlushTest, SyncsOf50Milliseconds_Slow64SendersDown_AndRejectNone) {
+class SlowDiskTest : public BrokerFixture, public testing::WithParamInterface<size_t> {};
+INSTANTIATE_TEST_SUITE_P(InFlightPerSender, SlowDiskTest, testing::Values(1, 300));
+
+TEST_P(SlowDiskTest, SyncsOf50Milliseconds_Slow64SendersDown_AndRejectNone) {
   Start();
   broker_host_.disk.SlowSyncs(Millis(50));
-  std::vector<std::shared_ptr<std::optional<proto::Command>>> in_flight(64);
-  const proto::Command request = SendRequest({.body = std::string(10'000, 'x')});
-  // Enough to fill several segments, each of which needs syncs of its own.
-  for (int acknowledged = 0; acknowledged < 2000; Run(Millis(5))) {
+  std::vector<std::shared_ptr<std::optional<proto::Command>>> in_flight(64 * GetParam());
+  const proto::Command request = SendRequest({.body = std::string(10'000 / GetParam(), 'x')});
+  // Enough to fill a segment, because the next one needs syncs of its own.
+  for (size_t acknowledged = 0; acknowledged < 2000 + 2 * in_flight.size(); Run(Millis(5))) {
     for (auto& reply : in_flight) {
       if (reply != nullptr && !reply->has_value()) continue;
       if (reply != nullptr) {
