@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
 set(_parent_version "${CMAKE_PROJECT_VERSION}")
-project(OrbitMQ VERSION 0.2.0 LANGUAGES CXX
+project(OrbitMQ VERSION 0.3.0 LANGUAGES CXX
   DESCRIPTION "A message queue that speaks RocketMQ's remoting protocol")
 
 # As a subproject (add_subdirectory or FetchContent), OrbitMQ builds only the SDK and leaves the parent's

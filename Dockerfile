@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds the image from source. It has the servers and tools, and no shell:
-#   docker build -t orbitmq:0.2.0 .
+#   docker build -t orbitmq:0.3.0 .
 ARG BASE_IMAGE=docker.io/library/debian:12
 
 FROM ${BASE_IMAGE} AS build

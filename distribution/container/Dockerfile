@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The image of a release, from the finished files that distribution/release.sh writes:
-#   docker build -f distribution/container/Dockerfile -t orbitmq:0.2.0 build/dist/image-amd64
+#   docker build -f distribution/container/Dockerfile -t orbitmq:0.3.0 build/dist/image-amd64
 FROM scratch
 LABEL org.opencontainers.image.title="OrbitMQ"
 COPY rootfs/ /

@@ -10,7 +10,7 @@ x-anonymous: &anonymous
   --set=allowAnonymous=true${ORBITMQ_HOST:+,allowAnonymous=${ORBITMQ_SET_ALLOW_ANONYMOUS:-false}}
 
 x-server: &server
-  image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
+  image: ${ORBITMQ_IMAGE:-orbitmq:0.3.0}
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped

@@ -28,7 +28,7 @@ x-broker: &broker
     ORBITMQ_SET_AUTO_CREATE_TOPIC_ENABLE: "false"
 
 x-tool: &tool
-  image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
+  image: ${ORBITMQ_IMAGE:-orbitmq:0.3.0}
   read_only: true
   cap_drop: [ALL]
   # The image's health check is for servers.

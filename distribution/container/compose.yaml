@@ -16,7 +16,7 @@ x-anonymous: &anonymous
 
 services:
   broker:
-    image: ${ORBITMQ_IMAGE:-orbitmq:0.2.0}
+    image: ${ORBITMQ_IMAGE:-orbitmq:0.3.0}
     # The NameServer gives out externalAddress on port 19876, and the container's own address on 9876.
     command: [*anonymous, --namesrv-external-port, "19876", --console, "0.0.0.0:8080",
               --console-allow-anonymous]

@@ -8,9 +8,9 @@
 // The version of the headers that the application is compiled with. Releases with the same major and minor
 // version are source and binary compatible.
 #define ORBITMQ_VERSION_MAJOR 0
-#define ORBITMQ_VERSION_MINOR 2
+#define ORBITMQ_VERSION_MINOR 3
 #define ORBITMQ_VERSION_PATCH 0
-#define ORBITMQ_VERSION_STRING "0.2.0"
+#define ORBITMQ_VERSION_STRING "0.3.0"
 
 // Combines the parts of a version, each from 0 to 999, into a number that increases with every release:
 //

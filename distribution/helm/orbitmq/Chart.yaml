@@ -2,7 +2,7 @@
 apiVersion: v2
 name: orbitmq
 description: An OrbitMQ cluster with TLS, access control and automatic failover
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 # The pod-index label first appeared in 1.28.
 kubeVersion: ">=1.28.0-0"
