@@ -38,10 +38,16 @@ int64_t WrittenBytesOf(File& segment, uint64_t size) {
 std::optional<net::RestartObstacle> CheckDisk(const BrokerOptions& options, const LogExtent& log,
                                               WallTime now) {
   const store::StoreOptions store = ToStoreOptions(options);
-  // Archived segments are deleted in any case, and a written key is the operator's decision.
-  if (store.delete_unexpired || !options.tiered_store_url.empty() ||
-      options.written.contains("cleanFileForciblyEnable"))
-    return std::nullopt;
+  // A written key is the operator's decision.
+  if (store.delete_unexpired || options.written.contains("cleanFileForciblyEnable")) return std::nullopt;
+  const store::DiskState disk = store::JudgeDisk(store::DiskLimits(store), log.disk, log.end - log.begin);
+  if (disk.full && log.disk.used_ratio() <= store.disk_ratio_reject) {
+    return net::RestartObstacle{
+        StrCat("it would reject sends, because without forced cleaning it needs ", disk.reserve_bytes,
+               " free bytes, and its disk has ", log.disk.free_bytes),
+        "add disk space, or add cleanFileForciblyEnable=true to delete unexpired messages instead"};
+  }
+  if (!options.tiered_store_url.empty()) return std::nullopt;  // Archived segments are deleted in any case.
   const Duration age = std::max<Duration>(now - log.oldest, std::chrono::seconds(1));
   const auto free_bytes = static_cast<double>(log.disk.free_bytes);
   const double cleaned_free_bytes = (1 - kForcedCleaningRatio) * static_cast<double>(log.disk.total_bytes) +
@@ -50,9 +56,7 @@ std::optional<net::RestartObstacle> CheckDisk(const BrokerOptions& options, cons
   const auto bytes = static_cast<double>(log.end - log.begin);
   double needed = bytes * (std::chrono::duration<double>(store.retention) / age);
   if (store.retention_bytes > 0) needed = std::min(needed, static_cast<double>(store.retention_bytes));
-  const int64_t reserve =
-      store::JudgeDisk(store::DiskLimits(store), log.disk, log.end - log.begin).reserve_bytes;
-  if (needed - bytes <= free_bytes - static_cast<double>(reserve)) return std::nullopt;
+  if (needed - bytes <= free_bytes - static_cast<double>(disk.reserve_bytes)) return std::nullopt;
   return net::RestartObstacle{
       StrCat("it would come to reject sends, because it lives on forced cleaning: its disk is ",
              static_cast<int>(100 * log.disk.used_ratio()), "% full with the messages of ",
@@ -96,12 +100,13 @@ std::vector<net::RestartObstacle> FindRestartObstacles(Env& env, BrokerOptions o
   const std::string written_bind_address = options.bind_address;
   if (Status valid = ResolveDefaults(env.identity(), options); !valid.ok())
     return {net::FailureToStart(valid)};
+  const Endpoint advertised = AdvertisedEndpoint(options, static_cast<uint16_t>(options.listen_port));
   net::Successor next{
       .server = ExposureOf(options),
       .peers = EndpointsIn(options.enable_controller_mode ? options.controller_addr : ""),
       .namesrvs = EndpointsIn(options.namesrv_addr),
       .cluster = options.broker_cluster_name,
-      .own_address = AdvertisedEndpoint(options, static_cast<uint16_t>(options.listen_port)).ToString(),
+      .own_addresses = {advertised.ToString(), Endpoint{env.identity().ip, advertised.port}.ToString()},
       .embedded_namesrv = options.embedded_namesrv_addr};
   next.server.bind_address = written_bind_address;
   std::vector<net::RestartObstacle> obstacles = net::FindRestartObstacles(env, next, running);

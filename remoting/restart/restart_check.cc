@@ -85,7 +85,8 @@ std::set<Endpoint> AllPeers(const Successor& next, Prober& prober) {
   for (const auto& [name, group] : listed->broker_addr_table) {
     for (const auto& [id, address] : group.broker_addrs) {
       const auto broker = ParseEndpoint(address);
-      if (broker.ok() && group.cluster == next.cluster && address != next.own_address) peers.insert(*broker);
+      if (broker.ok() && group.cluster == next.cluster && !next.own_addresses.contains(address))
+        peers.insert(*broker);
     }
   }
   return peers;

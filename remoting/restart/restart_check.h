@@ -2,6 +2,7 @@
 // Finds out, while a server still runs, what would go wrong if this program replaced it (decision 0193).
 #pragma once
 
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -30,8 +31,8 @@ struct Successor {
   Exposure server;                // With an empty bind_address if that option is omitted.
   std::vector<Endpoint> peers{};  // The servers that it connects to, except for the following.
   std::vector<Endpoint> namesrvs{};
-  std::string cluster{};      // Its brokers, as listed by `namesrvs`, are peers too.
-  std::string own_address{};  // As listed there.
+  std::string cluster{};                  // Its brokers, as listed by `namesrvs`, are peers too.
+  std::set<std::string> own_addresses{};  // Under which this server may be listed there.
   std::string embedded_namesrv{};
 };
 

@@ -113,3 +113,4 @@ orbitmq_script_test(NAME c_api LABEL unit PARALLEL TARGETS c_api_cases cpp_api_c
     "${CMAKE_C_COMPILER}")
 orbitmq_test(NAME c_api_files_test SRCS c/apache_offsets_test.cc c/burst_limiter_test.cc
   c/client_settings_test.cc c/log_file_test.cc DEPS temp_directory c_api)
+target_include_directories(c_api_files_test PRIVATE "${PROJECT_SOURCE_DIR}/client/c/include")

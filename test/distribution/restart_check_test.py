@@ -174,6 +174,22 @@ def broker_that_lives_on_forced_cleaning_is_found(site):
 
 
 @case
+def broker_whose_disk_is_too_small_without_forced_cleaning_is_found(site):
+    disk, forced = SmallDisk(site.home / "disk", 64), "cleanFileForciblyEnable=true"
+    base = (LOCAL, "storePathRootDir=disk/store", f"mappedFileSizeCommitLog={32 << 20}",
+            "maxHashSlotNum=1000", "maxIndexNum=4000", "mappedFileSizeConsumeQueue=20000")
+    broker = Server(site, "mqbroker", *base, forced)
+    with wire.Connection("127.0.0.1:10911") as connection:
+        assert wire.create_topic(connection, "T", 1).code == 0
+        for _ in range(20):
+            assert wire.send(connection, "T", os.urandom(1 << 20), {}).code == 0
+    broker.check(*base, code=0)
+    disk.fill(leave=16 << 20)
+    output = broker.check(*base)
+    assert "would reject sends" in output and forced in output, output
+
+
+@case
 def package_upgrade_restarts_only_what_can_restart(site):
     namesrv, broker = Server(site, "mqnamesrv"), Server(site, "mqbroker", OPEN)
     restarts = site.fake_systemd({"orbitmq-namesrv.service": namesrv, "orbitmq-broker@a.b.service": broker})

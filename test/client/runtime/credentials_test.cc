@@ -268,7 +268,8 @@ TEST_F(CredentialsTest, Heartbeat_RejectedForOneGroup_DoesNotAffectItsNeighbour)
     options.client = client_;
     options.group = "g" + std::to_string(code);
     options.client.log = [](ClientLogLevel level, std::string_view line) {
-      EXPECT_LT(level, ClientLogLevel::kWarn) << line;
+      EXPECT_TRUE(level < ClientLogLevel::kWarn || line.starts_with("sending credentials without TLS"))
+          << line;
     };
     options.client.on_event = [](const ClientEvent& event) {
       EXPECT_TRUE(event.error.ok()) << event.error.text();
