@@ -7,7 +7,7 @@ function(orbitmq_next_release program)
     OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/test-bin/next")
 endfunction()
 orbitmq_next_release(mqbroker DEPS broker namesrv process)
-orbitmq_next_release(mqnamesrv DEPS namesrv process)
+orbitmq_next_release(mqnamesrv DEPS namesrv process restart)
 orbitmq_next_release(mqstore DEPS mqstore_parts remoting command_line)
 
 orbitmq_script_test(NAME e2e_format_levels LABEL e2e-long OWN_NETWORK
