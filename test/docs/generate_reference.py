@@ -44,7 +44,7 @@ BROKER_SUBJECTS = [
     ("Other message features", "README.md", "[tT]race|Reply|PropertyFilter|Lmq|MultiDispatch|liteSub|LiteT"),
     ("Consumers", "concepts/consumer-groups.md",
      "Consumer|channelExpired|ResetOffset|litePull|Polling|maxTransfer"),
-    ("Durability", "concepts/delivery-guarantees.md", "[fF]lush|PropCRC"),
+    ("Durability", "concepts/delivery-guarantees.md", "[fF]lush|PropCRC|WithoutWait"),
     ("Retention and disk usage", "concepts/storage.md",
      "^disk|fileReserved|retention|deleteWhen|cleanFile|clockJump"),
     ("Storage", "concepts/storage.md",
