@@ -14,13 +14,15 @@ import threading
 sys.path.insert(1, f'{sys.path[0]}/..')
 
 from dropin import chains
+from dropin.closed_segment_chain import ClosedSegmentChain
 from dropin.pop_chain import PopChain
 from dropin.queue_kinds_chain import QueueKindsChain
 from dropin.timer_chain import TimerChain
 from harness import Report
 from interop import command_line, peers
 
-CHAINS = {**chains.CHAINS, 'timers': TimerChain, 'pop': PopChain, 'queue-kinds': QueueKindsChain}
+CHAINS = {**chains.CHAINS, 'timers': TimerChain, 'pop': PopChain, 'queue-kinds': QueueKindsChain,
+          'closed-segment': ClosedSegmentChain}
 
 
 class Context:

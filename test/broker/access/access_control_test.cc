@@ -91,6 +91,7 @@ TEST_F(AccessControlTest, ReserveTimeThatHoldsAFullDisk_NeedsTheRightToConfigure
     topic.attributes = StrCat("+reserve.time=", hours);
     return user.Call(MakeRequest(RequestCode::kUpdateAndCreateTopic, topic)).code;
   };
+  Admin(net::BareRequest(RequestCode::kUpdateBrokerConfig, "cleanFileForciblyEnable=true"));
   EXPECT_EQ(set(*alice_, 100), 0) << "a full disk overrides it";
   Admin(net::BareRequest(RequestCode::kUpdateBrokerConfig, "cleanFileForciblyEnable=false"));
   EXPECT_EQ(set(*alice_, 100), 0) << "it is unchanged";

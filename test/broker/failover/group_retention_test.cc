@@ -101,13 +101,13 @@ TEST_F(GroupRetentionTest, DeposedMaster_HidesNothingByItsOutdatedTable) {
 }
 
 TEST_F(GroupRetentionTest, SlaveDeletedHeldSegments_TheCompleteSlaveIsElected) {
-  ASSERT_EQ(UpdateConfig(Master(), "cleanFileForciblyEnable=true"), 0);
   SetReserveHours(720);
   ASSERT_EQ(Send(Master(), 5), 5);
   FillSegments();
   ASSERT_EQ(GroupState().master_broker_id, 1);
   // The slave with the smaller id would otherwise win the election.
   sim::BrokerNode& incomplete = At(GroupState().in_sync_replicas[1].broker_address);
+  ASSERT_EQ(UpdateConfig(incomplete, "cleanFileForciblyEnable=true"), 0);
   AdvanceAllClocks(hours(100));
   RunSeconds(12);
   FillDisk(incomplete, 86);
@@ -133,10 +133,10 @@ TEST_F(GroupRetentionTest, UnreadMessages_StayOnEveryReplica_UntilTheMasterDrops
   RunSeconds(25);
   ExpectQueueStartEverywhere(0);
   const auto epoch = GroupState().master_epoch;
-  FillDisk(At(Slave().broker_address), 78);
+  At(Slave().broker_address).host().disk.OccupyPercent(78);
   RunSeconds(5);
   ExpectQueueStartEverywhere(0);
-  FillDisk(Master(), 78);
+  Master().host().disk.OccupyPercent(78);
   RunSeconds(15);
   ExpectQueueStartEverywhere(5);
   EXPECT_EQ(GroupState().master_epoch, epoch);

@@ -24,6 +24,7 @@ class UnreadHoldTest : public BrokerFixture {
     BrokerOptions options = Options();
     options.mapped_file_size_commit_log = 128 * 1024;
     options.max_message_size = 32 * 1024;
+    options.written.clear();
     return options;
   }
   // The group G has read the first of three messages in T.
@@ -187,7 +188,7 @@ TEST_F(UnreadHoldTest, SmallDiskWithASegmentOfPendingMessages_ExpiryFreesItAndSe
   Run(seconds(60));
   EXPECT_TRUE(send());
   Pass(hours(128));
-  EXPECT_EQ(PullAll("T").size(), 60u);
+  EXPECT_EQ(Pull({.offset = 59}).code, ResponseCode::kSuccess) << "all timers have been delivered";
 }
 
 TEST_F(UnreadHoldTest, ClockJumps_DeletesNothingUntilTheDelayIsLifted) {

@@ -403,6 +403,7 @@ TEST_F(TimersTest, InATransaction_TheDelayBeginsAtTheCommit) {
 }
 
 TEST_F(TimersTest, DiskIsAboveTheRejectRatio_SegmentsAreDeletedAndTimersSurvive) {
+  options_.clean_file_forcibly_enable = true;
   Open();
   SendIn(seconds(200), "kept");
   Recall(SendIn(seconds(200), "recalled"));
@@ -444,6 +445,7 @@ TEST_F(TimersTest, SomeSegmentsHoldOnlyPendingTimers_RetentionDoesNotPause) {
 }
 
 TEST_F(TimersTest, BurstExceedsTheFreeSpace_OtherTimersAreNotLost) {
+  options_.clean_file_forcibly_enable = true;
   Open();
   const int64_t due = Now() + 30'000;
   for (int i = 0; i < 300; ++i) {

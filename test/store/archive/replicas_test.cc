@@ -35,6 +35,7 @@ class ArchiveReplicasTest : public ControllerModeTest {
     options.open_bucket = bucket_.opener();
     options.retention_bytes = 1;
     options.tiered_store_delete_delay = 0;
+    options.clean_file_forcibly_enable = true;
     options.slave_read_enable = true;
   }
   void Restart(Replica& replica) {

@@ -238,6 +238,7 @@ TEST_F(ArchiveRequestsTest, Pop_RetriesUsedUp_MakesADeadLetter) {
 }
 
 TEST_F(ArchiveRequestsTest, Gap_ConsumersContinueBehindIt) {
+  options_.clean_file_forcibly_enable = true;
   StartArchived("a");
   SetFault(BucketFault::kFail);
   SendLetters("bc");
