@@ -119,6 +119,7 @@ Result<Progress> TimerDelivery::Deliver(int64_t until_ms, size_t count_max) {
 Result<TimerDelivery::ReappendResult> TimerDelivery::Reappend(LogOffset end) {
   TimerIndex& index = deps_.index;
   if (role() != Role::kMaster && !postponed_due_.empty()) return ReappendResult::kDeferred;
+  const bool blocked = !CheckFreeSpace().ok();
   const int64_t from = index.progress().floor();
   int64_t offset = from;
   ReappendResult result = ReappendResult::kSome;
@@ -131,6 +132,14 @@ Result<TimerDelivery::ReappendResult> TimerDelivery::Reappend(LogOffset end) {
     }
     if (index.progress().Covers(*entry)) continue;
     if (Status s = AddJob(*entry, Action::kReappend); !s.ok()) return AbandonBatch(s);
+    // On a disk too full for deliveries, one that replaces the copy takes no more space. Otherwise a disk
+    // that is full of timers would carry them forward forever.
+    if (Job& job = batch_.back(); blocked && job.message && entry->kind != TimerEntry::Kind::kRecall &&
+                                  entry->due().at_ms <= deps_.service.env.clock().WallMillis()) {
+      const auto lookup = LookUpTimerRecord(job.message->view, deps_.store);
+      if (!lookup.ok()) return AbandonBatch(lookup.status());
+      if (!lookup->recalled) job.action = Action::kDeliver;
+    }
     if (role() == Role::kMaster) continue;
     const bool pending = batch_.back().action != Action::kNone;
     batch_.clear();

@@ -458,6 +458,18 @@ TEST_F(TimersTest, BurstExceedsTheFreeSpace_OtherTimersAreNotLost) {
   EXPECT_EQ(Info("timerCongestNum"), "300");
 }
 
+TEST_F(TimersTest, DiskIsFullOfDueTimers_TheyAreDeliveredAsTheirSegmentsExpire) {
+  options_.file_reserved_time = 1;
+  options_.clock_jump_delay = {};
+  Open();
+  for (int i = 0; i < 100; ++i) SendIn(seconds(60), std::string(20'000, 'x'));
+  broker_host_.disk.SetSpaceLimit(broker_host_.disk.UsedBytes() + 2 * options_.mapped_file_size_commit_log);
+  ASSERT_EQ(After(seconds(90)).size(), 0U) << "the disk is too full for deliveries";
+  broker_host_.skew += hours(2);
+  EXPECT_GT(After(seconds(120)).size(), 0U);
+  EXPECT_EQ(Info("timersLost"), "");
+}
+
 TEST_F(TimersTest, QueueIsRemovedAndCheckpointIsGarbage_NothingIsLost) {
   Open();
   SendIn(seconds(20), "m");
