@@ -24,6 +24,7 @@ constexpr int kSegmentsPerRound = 10;    // deleteFileBatchMax
 constexpr int kManualDeleteRounds = 20;  // MAX_MANUAL_DELETE_FILE_TIMES
 // With fileReservedTime=0, every message would otherwise end a segment.
 constexpr Duration kClosingAgeMin = std::chrono::hours(1);
+constexpr Duration kFutureRecordTolerance = std::chrono::hours(1);  // Covers the clock of another master.
 constexpr int kHoursPerDay = 24;
 
 constexpr uint64_t kLostBelowFileBytesMax = 32;
@@ -34,6 +35,16 @@ int64_t Hours(Duration span) { return std::chrono::duration_cast<std::chrono::ho
 // Backups smaller than this fraction (1/n) of the disk are negligible and are kept until unexpired messages
 // must be deleted too. A failover usually truncates less than that.
 constexpr uint64_t kNegligibleBackupDivisor = 100'000;
+
+// The time before which all records below the segment that starts at `begin` were stored.
+std::optional<WallTime> FirstRecordTime(const CommitLog& log, LogOffset begin) {
+  LogScanner scanner(log, begin, LogScanner::BodyChecks::kTrust);
+  if (scanner.Next() != LogScanner::Found::kRecord) return std::nullopt;
+  const RecordIntegrity integrity = scanner.integrity();
+  const bool suspect = integrity == RecordIntegrity::kSuspect || integrity == RecordIntegrity::kCorrupt;
+  if (suspect && scanner.Next() != LogScanner::Found::kRecord) return std::nullopt;
+  return NewestBefore(scanner.record());
+}
 
 }  // namespace
 
@@ -316,17 +327,22 @@ bool Retention::IsDeleteHour() const {
 bool Retention::IsExpired(const SegmentFile& segment) const {
   const CommitLog& log = deps_.commit_log;
   const auto retention = std::chrono::duration_cast<Millis>(rules_.Get()->retention);
-  // Later records stand in for a corrupt one.
+  const WallTime now = deps_.expiry_clock.Now();
+  const WallTime wall = deps_.clock.Wall();
+  WallTime begun = FirstRecordTime(log, segment.begin()).value_or(WallTime{});
+  if (begun > wall + kFutureRecordTolerance) begun = {};
+  // Later records stand in for a corrupt one, and for one that a wrong clock has dated: a future time would
+  // keep the rest of the log, and a time before the segment's own would expire it early.
+  bool predated = false;
   for (auto next = log.FirstAtOrAfter(segment.end()); next != nullptr && next->begin() < log.appended();
        next = log.FirstAtOrAfter(next->end())) {
-    LogScanner scanner(log, next->begin(), LogScanner::BodyChecks::kTrust);
-    if (scanner.Next() != LogScanner::Found::kRecord) continue;
-    const RecordIntegrity integrity = scanner.integrity();
-    const bool suspect = integrity == RecordIntegrity::kSuspect || integrity == RecordIntegrity::kCorrupt;
-    if (suspect && scanner.Next() != LogScanner::Found::kRecord) continue;
-    return NewestBefore(scanner.record()) + retention <= deps_.expiry_clock.Now();
+    const std::optional<WallTime> ended = FirstRecordTime(log, next->begin());
+    if (!ended || *ended > wall + kFutureRecordTolerance) continue;
+    if (*ended >= begun) return *ended + retention <= now;
+    predated = true;
   }
-  return false;
+  // A full disk gets no later record.
+  return predated && deps_.write_state.paused() && begun + retention <= now;
 }
 
 bool Retention::IsOutsideSizeLimit(const SegmentFile& segment) const {

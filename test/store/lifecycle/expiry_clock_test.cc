@@ -21,6 +21,11 @@ class ExpiryClockTest : public StoreTest {
     RunFor(minutes(1));
   }
   bool HasAll() { return Bodies("T", 0).size() == 40; }
+  void RollSegment() {
+    const auto active = [this] { return store().watermarks().appended.value / options.segment_bytes; };
+    for (const int64_t before = active(); active() == before;)
+      Append({.topic = "Filler", .body = std::string(1000, 'x')});
+  }
   std::string FilePath() const { return PathOf(options.root, StoreFile::kExpiryClock); }
 };
 
@@ -46,6 +51,27 @@ TEST_F(ExpiryClockTest, JumpIsCorrected_DeletesNothing) {
   }
   RunFor(hours(1));
   EXPECT_TRUE(HasAll());
+}
+
+TEST_F(ExpiryClockTest, SegmentBeginsWhileTheClockIsAhead_TheLogStillExpires) {
+  SetClockSkew(hours(24 * 365));
+  RollSegment();
+  SetClockSkew({});
+  RollSegment();
+  SetClockSkew(hours(100));
+  RunFor(minutes(70));
+  EXPECT_EQ(Bodies("T", 0).size(), 0U);
+}
+
+TEST_F(ExpiryClockTest, SegmentBeginsWhileTheClockIsBehind_ThePreviousOneDoesNotExpire) {
+  SetClockSkew(hours(50));
+  Append({.topic = "Fresh"});
+  SetClockSkew(hours(-24 * 30));
+  RollSegment();
+  SetClockSkew(hours(80));
+  RunFor(minutes(70));
+  EXPECT_FALSE(HasAll());
+  EXPECT_EQ(Bodies("Fresh", 0).size(), 1U);
 }
 
 TEST_F(ExpiryClockTest, SecondJump_WaitsItsOwnHour) {
