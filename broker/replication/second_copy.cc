@@ -11,22 +11,30 @@
 namespace orbitmq::broker {
 namespace {
 
+constexpr std::string_view kSecondCopyRemoved = "removed";
+constexpr uint64_t kSecondCopyFileBytesMax = 16;
+
 std::string SecondCopyPath(const BrokerOptions& options) {
   return store::PathOf(options.store_path_root_dir, store::StoreFile::kSecondCopy);
 }
 
 Status SaveSecondCopy(FileSystem& files, const BrokerOptions& options) {
-  const std::string path = SecondCopyPath(options);
-  const bool wanted = options.second_copy != SecondCopy::kNone;
-  if (files.Exists(path) == wanted) return {};
-  const Status changed = wanted ? files.Open(path, OpenMode::kCreate).status() : files.Remove(path);
-  return changed.ok() ? files.SyncDirectory(DirectoryOf(path)) : changed;
+  return WriteFileAtomically(files, SecondCopyPath(options),
+                             options.second_copy == SecondCopy::kNone ? kSecondCopyRemoved : "needed");
 }
 
 }  // namespace
 
 SecondCopy LoadSecondCopy(FileSystem& files, const BrokerOptions& options) {
-  return files.Exists(SecondCopyPath(options)) ? SecondCopy::kKnownToBroker : SecondCopy::kNone;
+  const auto saved = ReadFileOrBackup(files, SecondCopyPath(options), kSecondCopyFileBytesMax);
+  bool needed = !saved.ok() || *saved != kSecondCopyRemoved;
+  if (saved.status().code() == StatusCode::kNotFound) {
+    // The store may be older than that file. Any other role may have lost its slave long ago without harm.
+    needed = options.written.contains("brokerRole") && options.broker_role == BrokerRole::kSyncMaster &&
+             !options.enable_controller_mode &&
+             files.Exists(store::PathOf(options.store_path_root_dir, store::StoreFile::kReplicated));
+  }
+  return needed ? SecondCopy::kKnownToBroker : SecondCopy::kNone;
 }
 
 void SetSecondCopy(const SecondCopyHolders& holders, SecondCopy state) {

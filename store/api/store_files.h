@@ -61,7 +61,7 @@ enum class StoreFile : uint8_t {
   kRunId,
   kUndecidedLog,
   kReplicated,  // Exists once the log has been copied to or from another broker.
-  kSecondCopy,  // Exists while the replica group is known to have a second replica.
+  kSecondCopy,  // Whether the replica group is known to have a second replica.
   // Exists from a restore until the broker first takes a fixed role. The log was shortened on purpose, so a
   // starting master must not complete it from a slave.
   kRestored,

@@ -63,6 +63,20 @@ TEST_F(MissingSlaveTest, PowerLoss_DoesNotForgetTheSlave_WhoseReturnEndsTheRejec
   EXPECT_TRUE(Eventually([&] { return Send().code == ResponseCode::kSuccess; }));
 }
 
+TEST_F(MissingSlaveTest, StoreFromBeforeTheMarker_AWrittenSyncMasterNeedsItsSlave_UntilItIsRemoved) {
+  BrokerOptions master = DefaultMaster();
+  master.written.insert("brokerRole");
+  for (const char* file : {"/data/orbitmq/second_copy", "/data/orbitmq/second_copy.bak"})
+    (void)broker_env_->files().Remove(file);
+  for (const int32_t expected : {ResponseCode::kServiceNotAvailable, ResponseCode::kSuccess}) {
+    Stop();
+    Start(master);
+    Run(seconds(5));
+    EXPECT_EQ(Send().code, expected);
+    ASSERT_EQ(Update("totalReplicas=1").code, ResponseCode::kSuccess);
+  }
+}
+
 TEST_F(MissingSlaveTest, RemovedSlave_IsNotAwaited_UntilAnotherIsInSync) {
   ASSERT_EQ(Update("totalReplicas=1").code, ResponseCode::kSuccess);
   EXPECT_EQ(Send().code, ResponseCode::kSuccess);
