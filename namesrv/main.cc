@@ -123,5 +123,6 @@ int main(int argc, char** argv) {
       .repeatable_flags = kLists,
       .aliases = kAliases};
   if (const auto exit_code = orbitmq::process::ReadFlags(program, argc, argv)) return *exit_code;
-  return FLAGS_check_restart != 0 ? orbitmq::namesrv::CheckRestart(program) : orbitmq::namesrv::Run();
+  const bool checks = !gflags::GetCommandLineFlagInfoOrDie("check_restart").is_default;
+  return checks ? orbitmq::namesrv::CheckRestart(program) : orbitmq::namesrv::Run();
 }

@@ -119,7 +119,7 @@ def flags_environment_and_account_are_those_of_the_server(site):
     server = Server(site, "mqnamesrv", "kvConfigPath=own/kv.json", user="daemon")
     server.check(code=0)
     assert "server.key" in server.check(*site.certificate("server")), "only root can read the key"
-    for process in (os.getpid(), server.process.pid, -1):
+    for process in (os.getpid(), server.process.pid, -1, 0):
         assert "not a running mqbroker" in site.call("mqbroker", "--check-restart", process, code=2)
 
 
