@@ -150,6 +150,10 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   if (!AdmitUpdate(request, *entries)) return;
   deps_.retention.TakeEffect();
   const auto before = deps_.options.Get();
+  if (deps_.retention.OnlyWithdraw(*entries)) {
+    ChangeRetention(*entries);
+    return ShareRetention(std::move(request), *entries, {}, Reason::kNone);
+  }
   BrokerOptions options = WithLevelDefaults(*before);
   const ConfigReport report = ApplyUpdate(request, *entries, options);
   if (Status applied = report.status(); !applied.ok()) return ReplyBadRequest(request, applied);
@@ -180,10 +184,7 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
     return ReplyError(request, ResponseCode::kSystemError,
                       StrCat("nothing was changed: ", options.config_file, ": ", written.text()));
   }
-  if (!shared.empty()) {
-    if (shared_retention_raises_.load() == retention_raises_) shared_options_ = before;
-    deps_.retention.Change(shared);
-  }
+  if (!shared.empty()) ChangeRetention(shared);
   if (!report.changed.empty() || options.written != before->written) {
     deps_.store.replication().SetAckPolicy(ToAckPolicy(options));
     deps_.store.SetRetentionRules(*std::move(retention_rules));
@@ -201,6 +202,11 @@ void BrokerAdmin::UpdateConfig(net::ServerRequest request) {
   if (role_changes) return ChangeRole(std::move(request), std::move(role), report.warning_reason);
   if (shared.empty()) return ReplyOk(request, std::move(role.remark), report.warning_reason);
   ShareRetention(std::move(request), shared, std::move(role.remark), report.warning_reason);
+}
+
+void BrokerAdmin::ChangeRetention(std::span<const ConfigEntry> entries) {
+  if (shared_retention_raises_.load() == retention_raises_) shared_options_ = deps_.options.Get();
+  deps_.retention.Change(entries);
 }
 
 // A failover that undoes a longer retention loses messages, so such a change fails unless it is replicated. A
@@ -462,26 +468,11 @@ void BrokerAdmin::ReportGrpcUse(net::ServerRequest request) {
 
 // OrbitMQ extensions: replication state.
 void BrokerAdmin::AddReplication(Table& table) const {
-  const HaStatus status = deps_.ha.status();
-  table["haRole"] = status.master ? "master" : "slave";
+  table.merge(ReplicationInfo(deps_.ha.status()));
   if (deps_.role_view.isolated()) table["haIsolated"] = "true";
   for (const store::TailBackup& backup :
        store::ListTailBackups(deps_.env.files(), deps_.options.Get()->store_path_root_dir)) {
     table[StrCat("haTailBackup_", backup.begin.value)] = backup.directory;
-  }
-  if (!status.master) {
-    table["haState"] = NameOf(status.slave.state);
-    table["haMaster"] = status.slave.master;
-    table["haReportedOffset"] = StrCat(status.slave.reported.value);
-    table["haResyncCount"] = StrCat(status.slave.resync_count);
-    return;
-  }
-  table["haInSyncReplicas"] = StrCat(status.in_sync_count);
-  table["haReplicatedOffset"] = StrCat(status.replicated.value);
-  for (const HaReplica& replica : status.replicas) {
-    table[StrCat("haReplica_", replica.address)] =
-        StrCat("acked ", replica.acked.value, ", behind ", replica.lag_bytes, " bytes, ", replica.lag_ms,
-               " ms, ", proto::CaughtUp(ConnectionInfo(replica)) ? "caught up" : "not caught up");
   }
 }
 

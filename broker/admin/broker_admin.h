@@ -96,6 +96,7 @@ class BrokerAdmin final {
   // After an error, `options` must be discarded.
   ConfigReport ApplyUpdate(const net::ServerRequest& request, std::vector<ConfigEntry>& entries,
                            BrokerOptions& options) const;
+  void ChangeRetention(std::span<const ConfigEntry> entries);
   // Passes a change of the RetentionTable on to the replica group, then responds.
   void ShareRetention(net::ServerRequest request, std::span<const ConfigEntry> entries, std::string remark,
                       Reason warning);

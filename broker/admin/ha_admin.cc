@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/strings.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/format_levels.h"
 #include "remoting/rpc/replies.h"
@@ -22,6 +23,25 @@ proto::HAConnectionRuntimeInfo ConnectionInfo(const HaReplica& replica) {
   info.ack_required = replica.ack_required;
   info.caught_up = CaughtUp(info);
   return info;
+}
+
+std::map<std::string, std::string> ReplicationInfo(const HaStatus& status) {
+  std::map<std::string, std::string> table{{"haRole", status.master ? "master" : "slave"}};
+  if (!status.master) {
+    table["haState"] = NameOf(status.slave.state);
+    table["haMaster"] = status.slave.master;
+    table["haReportedOffset"] = StrCat(status.slave.reported.value);
+    table["haResyncCount"] = StrCat(status.slave.resync_count);
+    return table;
+  }
+  table["haInSyncReplicas"] = StrCat(status.in_sync_count);
+  table["haReplicatedOffset"] = StrCat(status.replicated.value);
+  for (const HaReplica& replica : status.replicas) {
+    table[StrCat("haReplica_", replica.address)] =
+        StrCat("acked ", replica.acked.value, ", behind ", replica.lag_bytes, " bytes, ", replica.lag_ms,
+               " ms, ", proto::CaughtUp(ConnectionInfo(replica)) ? "caught up" : "not caught up");
+  }
+  return table;
 }
 
 void HaAdmin::RuntimeInfo(net::ServerRequest request) {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
+#include <string>
+
 #include "broker/config/broker_identity.h"
 #include "broker/failover/elected_role.h"
 #include "broker/failover/split_brain_detector.h"
@@ -14,6 +17,8 @@ namespace orbitmq::broker {
 
 // Builds the status that a master reports for one of its slaves.
 proto::HAConnectionRuntimeInfo ConnectionInfo(const HaReplica& replica);
+// The entries of GET_BROKER_RUNTIME_INFO that describe replication.
+std::map<std::string, std::string> ReplicationInfo(const HaStatus& status);
 
 // Handles requests about replication: GET_BROKER_HA_STATUS (907) and EXCHANGE_BROKER_HA_INFO (906), with
 // which a slave queries its master's addresses; in controller mode also GET_BROKER_EPOCH_CACHE (1007) and

@@ -48,6 +48,7 @@ bool RetainsMore(const BrokerOptions& after, const BrokerOptions& before) {
     return options.retention_bytes == 0 ? INT64_MAX : options.retention_bytes;
   };
   return after.file_reserved_time > before.file_reserved_time ||
+         (before.written.contains("fileReservedTime") && !after.written.contains("fileReservedTime")) ||
          after.tiered_store_file_reserved_time > before.tiered_store_file_reserved_time ||
          bytes(after) > bytes(before) ||
          (before.clean_file_forcibly_enable && !after.clean_file_forcibly_enable);
@@ -92,6 +93,12 @@ bool RetentionTable::Covers(std::string_view key) const {
          (deps_.options.Get()->enable_controller_mode || values().contains(std::string(key)));
 }
 
+bool RetentionTable::OnlyWithdraw(std::span<const ConfigEntry> entries) const {
+  return !entries.empty() && std::ranges::all_of(entries, [this](const ConfigEntry& entry) {
+    return entry.value.empty() && Covers(entry.key);
+  });
+}
+
 RetentionTable::Values RetentionTable::values() const {
   const MutexLock lock(mutex_);
   return values_;
@@ -106,6 +113,7 @@ bool RetentionTable::Replace(Values values) {
 void RetentionTable::Change(std::span<const ConfigEntry> entries) {
   Values next = values();
   for (const ConfigEntry& entry : entries) next[entry.key] = entry.value;
+  std::erase_if(next, [](const auto& option) { return option.second.empty(); });
   {
     const MutexLock lock(mutex_);
     used_ = true;

@@ -45,7 +45,10 @@ class RetentionTable final : public ReplicatedTable {
 
   // Whether a change of this option goes to the table instead of the configuration file.
   bool Covers(std::string_view key) const;
-  // Takes effect immediately, also on a full disk. The table must cover the entries, and they must be valid.
+  // Whether the entries only withdraw values of the group, which an empty value does.
+  bool OnlyWithdraw(std::span<const ConfigEntry> entries) const;
+  // Takes effect immediately, also on a full disk. The table must cover the entries, and they must be valid
+  // or empty. After a withdrawal, each replica goes by its own configuration again.
   // On a slave, the change lasts until it next copies its master's table.
   void Change(std::span<const ConfigEntry> entries);
   // Brings the options up to date with the records that were applied. This soon happens by itself.

@@ -108,6 +108,20 @@ TEST_F(RetentionTableTest, ChangeAtASlave_GoesToTheGroup) {
   EXPECT_EQ(Everywhere(), "168 168 168");
 }
 
+TEST_F(RetentionTableTest, EmptyValue_ReturnsEveryReplicaToItsDefault) {
+  RaiseLevel();
+  ASSERT_EQ(UpdateConfig(Master(), "fileReservedTime=24\nretentionBytes=900000000"), 0);
+  RunSeconds(1);
+  ASSERT_EQ(UpdateConfig(At(Slave().broker_address), "fileReservedTime="), 0);
+  for (const bool restarted : {false, true}) {
+    if (restarted) Restart(Master());
+    RunSeconds(1);
+    EXPECT_EQ(Everywhere(), "72 72 72");
+    EXPECT_EQ(Everywhere("orbitmqWrittenOptions").find("fileReservedTime"), std::string::npos);
+    EXPECT_EQ(Everywhere("retentionBytes"), "900000000 900000000 900000000");
+  }
+}
+
 TEST_F(RetentionTableTest, SlaveWithoutItsMaster_ReportsALongerTime_AndLaterTakesTheGroups) {
   RaiseLevel();
   sim::BrokerNode& slave = At(Slave().broker_address);

@@ -134,7 +134,9 @@ std::string DescribeExpiry(Cluster& cluster, const std::vector<Endpoint>& broker
                            const ConfigSetting& setting) {
   if (!proto::IsRetentionOption(setting.key)) return {};
   // The broker rejects any other value.
-  if (!ParseInt<int64_t>(Trim(setting.value)) && setting.key != "cleanFileForciblyEnable") return {};
+  const bool withdraws = Trim(setting.value).empty();
+  if (!withdraws && !ParseInt<int64_t>(Trim(setting.value)) && setting.key != "cleanFileForciblyEnable")
+    return {};
   const auto configs = cluster.admin().CallAll(&net::AdminStub::GetConfig, brokers);
   const auto stats = cluster.admin().CallAll(&net::AdminStub::GetRuntimeStats, brokers);
   std::map<std::string, std::string> by_group;
@@ -144,7 +146,9 @@ std::string DescribeExpiry(Cluster& cluster, const std::vector<Endpoint>& broker
     const std::string name = before["brokerName"];
     if (by_group.contains(name)) continue;
     RetentionChange change{before, before, stats[i]->table};
-    change.after[setting.key] = setting.value;
+    change.after[setting.key] =
+        withdraws ? before[StrCat(setting.key, proto::kConfiguredSuffix)] : setting.value;
+    if (change.after[setting.key].empty()) continue;
     change.ends_unread_hold =
         change.runtime.contains("unreadHolder_0") &&
         (setting.key == "fileReservedTime" ||

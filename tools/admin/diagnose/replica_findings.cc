@@ -164,7 +164,8 @@ void ExamineRequiredReplicas(const BrokerSnapshot& master, size_t brokers, Findi
   } else if (registered == 1 && minimum == 1 && WrittenSettings(master).contains("brokerRole")) {
     findings.push_back({Severity::kWarning, LocationOf(master),
                         "this SYNC_MASTER has no slave: new messages have one copy",
-                        "start a slave; for a single broker, delete the line brokerRole=SYNC_MASTER"});
+                        "start a slave, or rejoin the former master (mqadmin switchMaster --rejoin); for a "
+                        "single broker, delete the line brokerRole=SYNC_MASTER"});
   } else if (wanted > registered) {
     findings.push_back({Severity::kError, LocationOf(master),
                         StrCat("inSyncReplicas is ", wanted, ", but only ", registered,

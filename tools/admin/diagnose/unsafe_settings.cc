@@ -7,6 +7,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/cluster/unsaved_config.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "tools/admin/diagnose/replica_findings.h"
 
 namespace orbitmq::tools {
@@ -69,9 +70,13 @@ void AddIfWritten(const UnsafeSetting& setting, const SettingMap& written, const
   const std::string_view value = Trim(found->second);
   if (!setting.value.empty() && !EqualsIgnoreCase(value, setting.value)) return;
   const std::string line = StrCat(setting.key, "=", Printable(value));
+  const std::string remedy =
+      written.contains(StrCat(setting.key, proto::kConfiguredSuffix))
+          ? StrCat("withdraw the replica group's value: mqadmin updateBrokerConfig -c CLUSTER -k ",
+                   ShellWord(setting.key), " -v ''")
+          : StrCat("delete the line ", line, "; this takes effect at the next start");
   findings.push_back(
-      {setting.severity, where, StrCat(line, " ", setting.risk),
-       StrCat("unless you want that, delete the line ", line, "; this takes effect at the next start")});
+      {setting.severity, where, StrCat(line, " ", setting.risk), StrCat("unless you want that, ", remedy)});
 }
 
 // Every kind of server reports this setting, and only if it is written. ExamineAccess names allowAnonymous.
@@ -87,8 +92,9 @@ SettingMap WrittenSettings(const BrokerSnapshot& broker) {
   if (keys == broker.config.end()) return {};
   SettingMap written = WrittenTlsSettings(broker.config);
   for (const std::string_view key : Split(keys->second, ',')) {
-    if (const auto found = broker.config.find(std::string(key)); found != broker.config.end())
-      written.insert(*found);
+    for (const std::string& name : {std::string(key), StrCat(key, proto::kConfiguredSuffix)}) {
+      if (const auto found = broker.config.find(name); found != broker.config.end()) written.insert(*found);
+    }
   }
   return written;
 }

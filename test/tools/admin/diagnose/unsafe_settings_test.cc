@@ -55,6 +55,13 @@ TEST(UnsafeSettings, SafeValues_AndSettingsWithoutEffect_AreNotNamed) {
             SettingLines{"allAckInSyncStateSet=false"});
 }
 
+TEST(UnsafeSettings, ValueOfTheReplicaGroup_HasNoLineToDelete) {
+  const FindingList findings =
+      UnsafeSettings({{"fileReservedTime", "24"}, {"fileReservedTime.configured", "72"}}, "broker-a");
+  ASSERT_EQ(findings.size(), 1U);
+  EXPECT_TRUE(findings[0].remedy.ends_with("-k fileReservedTime -v ''")) << findings[0].remedy;
+}
+
 TEST(UnsafeSettings, RunningServers_AreJudgedOnlyByWhatIsWritten) {
   ClusterSnapshot snapshot;
   snapshot.name_servers.push_back({.address = "n:9876", .config = {{"tls.client.authServer", "false"}}});
