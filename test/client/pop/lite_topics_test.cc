@@ -60,7 +60,7 @@ class LiteSdkTest : public testing::Test {
     const Endpoint master = AddBroker(name).address();
     Admin(elected_ ? Endpoint{"10.0.5.1", 9878} : master,
           proto::MakeRequest(Code::kRaiseFormatLevel, proto::RaiseFormatLevelRequestHeader{2}));
-    if (elected_) AddBroker(name);
+    for (int slaves = elected_ ? 2 : 0; slaves > 0; --slaves) AddBroker(name);
     proto::SubscriptionGroupConfig group{.attributes = attributes_};
     group.group_name = "g";
     proto::CreateTopicRequestHeader topic;

@@ -107,7 +107,8 @@ TEST_F(AccumulatorTest, BatchExceedsTheBrokersLimit_IsSplitInOrder_AndOnlyALarge
   PostNumbers(403, 100, key);
   Finish();
   ASSERT_EQ(Failures(), 1);
-  EXPECT_EQ(outcomes_.at(400).messages.at(0).body.size(), 3000u);
+  // Its rejection overtakes the earlier sends, which wait for the disk.
+  EXPECT_EQ(std::ranges::find(outcomes_, false, &SendOutcome::ok)->messages.at(0).body.size(), 3000u);
   ExpectStoredInOrder();
 }
 
