@@ -48,7 +48,7 @@ void AddRetentionOptions(BrokerRows& rows) {
        ClampedAsInApache({10, 95}, IntOption<&B::disk_max_used_space_ratio>(
                                        "diskMaxUsedSpaceRatio", {10, 95}, Reload::kYes,
                                        "Disk usage, in percent, above which expired segments are "
-                                       "deleted without waiting for deleteWhen.")),
+                                       "deleted without waiting for deleteWhen. See diskRatioBaseBytes.")),
        ClampedAsInApache({30, 85}, IntOption<&B::disk_space_clean_forcibly_ratio>(
                                        "diskSpaceCleanForciblyRatio", {10, 100}, Reload::kNo,
                                        "Disk usage, in percent, above which the oldest "
@@ -59,9 +59,11 @@ void AddRetentionOptions(BrokerRows& rows) {
            "Whether unexpired segments may be deleted above diskSpaceCleanForciblyRatio. If false, the "
            "broker keeps them and rejects sends when the disk fills up. The default is true if that ratio is "
            "set."),
-       ClampedAsInApache({35, 90}, IntOption<&B::disk_space_warning_level_ratio>(
-                                       "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
-                                       "Disk usage, in percent, above which the broker rejects sends.")),
+       ClampedAsInApache(
+           {35, 90},
+           IntOption<&B::disk_space_warning_level_ratio>(
+               "diskSpaceWarningLevelRatio", {10, 100}, Reload::kNo,
+               "Disk usage, in percent, above which the broker rejects sends. See diskRatioBaseBytes.")),
        IntOption<&B::disk_ratio_base_bytes>(
            "diskRatioBaseBytes", {0, int64_t{1} << 50}, Reload::kNo,
            "If not 0, the three disk ratios refer only to the last this many bytes of a larger disk, which "
