@@ -216,7 +216,7 @@ def stopped_broker_is_reported_and_removed(fixture):
     alone = fixture.run("electMaster", "-bn", NAME, "--from", fixture.addresses[2], code=1)
     assert "no healthy in-sync slave" in alone.stderr
     findings = fixture.findings()
-    for start in ("not in sync: ", "only the master is in sync"):
+    for start in ("down, but still eligible", "minInSyncReplicas is 2, but only 1 broker"):
         assert [text for _, text in findings if text.startswith(start)], findings
     assert "unknown broker" in fixture.run(*clean, DOWN, code=1).stderr
     assert "broker ids 1 of" in fixture.run(*clean, f"1;{fixture.addresses[1]}", "--dry-run").stdout
@@ -263,6 +263,8 @@ def static_slave_becomes_ready_with_its_master_and_stays_ready(fixture):
     for key in ("master", "slave"):
         fixture.await_ready(key)
     slave, master = (fixture.addresses[key] for key in ("slave", "master"))
+    fixture.until(lambda: "it would reject sends" in fixture.call("canStop", "-b", slave).stdout)
+    fixture.run("updateBrokerConfig", "-b", master, "-k", "minInSyncReplicas", "-v", 1)
     fixture.run("canStop", "-b", slave, "--wait", 20)
     assert "switchMaster" in fixture.run("canStop", "-b", master, code=5).stdout
     fixture.stop_server("master")
