@@ -342,10 +342,12 @@ def hand_over_works_without_controllers(plain, _):
         eventually(is_master)
     slave.signal(signal.SIGSTOP)
     console = Api(url_of(plain.console("--listen=127.0.0.1:0", "--rpc-timeout=1000")))
-    assert [bool(one["problem"]) for one in console.get("/brokers", sort="role")["items"]] == [False, True]
+    problems = [one["problem"] for one in console.get("/brokers", sort="role")["items"]]
+    assert "needs 2 replicas" in problems[0] and "did not respond" in problems[1], problems
     slave.kill()
     eventually(lambda: plain.shell(f"! mqadmin clusterList | grep {address}"))
     assert first_item(plain.api, "/brokers", q="not registered")["state"] == "down"
+    plain.shell(f"mqadmin updateBrokerConfig -b {plain.broker} -k totalReplicas -v 1")
 
 
 def huge_compressed_body_stays_compressed(plain, _):

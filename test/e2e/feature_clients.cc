@@ -128,6 +128,7 @@ class Recorder final {
     options.group = name;
     options.client.namesrv_addr = namesrv_addr_;
     options.client.instance_name = name;
+    options.client.allow_plaintext_credentials = true;  // The tests' machines are network namespaces.
     options.client.log = [this, name](ClientLogLevel, std::string_view line) { log_.Write(name, line); };
     return options;
   }

@@ -24,6 +24,8 @@ DOWN = "127.0.0.1:1"
 class ControllerFixture(Fixture):
     """A controller, a NameServer, and brokers 1 and 2. Broker 1 starts as master."""
 
+    replica_settings = ""
+
     def __init__(self, binaries, workdir):
         super().__init__(binaries, workdir)
         self.controller = ""
@@ -49,7 +51,7 @@ class ControllerFixture(Fixture):
 
     def start_replica(self, number):
         settings = (f"listenPort=0,brokerIP1=127.0.0.1,bindAddress=127.0.0.1,brokerName={NAME},"
-                    f"enableControllerMode=true,controllerAddr={self.controller}")
+                    f"enableControllerMode=true,controllerAddr={self.controller}{self.replica_settings}")
         server = self.launch(number, "mqbroker", f"--data-dir={self.workdir}/data{number}",
                              "-n=" + self.namesrv, "--set=" + settings)
         self.addresses[number] = server.await_broker()

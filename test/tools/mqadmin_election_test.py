@@ -23,6 +23,8 @@ CASES.clear()  # The import has registered that file's cases.
 
 
 class ElectionFixture(ControllerFixture):
+    replica_settings = ",minInSyncReplicas=1"  # The pair must stay writable when it loses its master.
+
     @contextlib.contextmanager
     def running(self, *args):
         """Starts mqadmin; yields the process and the file with its output."""
@@ -128,7 +130,7 @@ def lagging_slave_does_not_end_a_read(fixture):
         fixture.run("exportMetadata", "-b", address, "-t", "-f", "export")
         return (fixture.workdir / "export/topic.json").read_text()
 
-    master, address = start("master", f",haListenPort={port + 1}", port)
+    master, address = start("master", f",haListenPort={port + 1},brokerRole=ASYNC_MASTER", port)
     fixture.run("updateTopic", "-b", address, "-t", "lagging", "-r", 1, "-w", 1)
     slave, slave_address = start("slave", ",brokerId=1,brokerRole=SLAVE,slaveReadEnable=true")
     fixture.until(lambda: "lagging" in topics_of(slave_address))
