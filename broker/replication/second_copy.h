@@ -2,7 +2,7 @@
 // Remembers that two replicas of the group have been in sync. From then on a send needs two copies by
 // default, until an operator removes the second replica (decision 0194).
 //
-// Format: <root>/orbitmq/second_copy (docs/internals/store-format/replication.md), an empty file.
+// Format: <root>/orbitmq/second_copy (docs/internals/store-format/replication.md).
 #pragma once
 
 #include <string>

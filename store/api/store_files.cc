@@ -71,7 +71,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kRunId, "orbitmq/run_id", kKeep, kOmitButWatch, kReplace, kNone},
     {kUndecidedLog, "orbitmq/undecided_log", kKeep, kOmit, kReplace, kNone},
     {kReplicated, "orbitmq/replicated", kKeep, kOmit, kReplace, kNone},
-    {kSecondCopy, "orbitmq/second_copy", kKeep, kBeforeLog, kReplace, kNone},
+    {kSecondCopy, "orbitmq/second_copy", kKeep, kBeforeLog, kReplace, kNone},  // Describes the group.
     {kRestored, "orbitmq/restored", kKeep, kOmit, kReplace, kNone},
     {kArchiveRestored, "orbitmq/archive_restored", kKeep, kOmit, kReplace, kNone},
     {kEndedTransactions, "orbitmq/ended_transactions.json", kKeep, kBeforeLog, kReplace, kJson},

@@ -106,9 +106,8 @@ class Retention final {
   double root_used_ratio() const { return root_used_ratio_.load(std::memory_order_relaxed); }
   // The usage that is compared with the limits: that of the fuller disk, relative to disk_ratio_base_bytes.
   double limited_ratio() const { return limited_ratio_.load(std::memory_order_relaxed); }
-  int64_t reserve_bytes() const {
-    return reserve_bytes_.load(std::memory_order_relaxed);
-  }  // Of the log's disk.
+  // Of the log's disk.
+  int64_t reserve_bytes() const { return reserve_bytes_.load(std::memory_order_relaxed); }
   // Describes the disk: path, usage, limit and age of the oldest message. Queries the file system. Threads:
   // any.
   std::string DescribeSpace() const;
