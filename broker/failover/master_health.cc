@@ -6,6 +6,7 @@
 
 #include "common/base/reason.h"
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/cluster/unfit_reasons.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -51,9 +52,7 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
   if (sample.time - sample.request_threads_alive_at > kRequestThreadsHangTimeout)
     return "the request threads are hanging";
   if (sample.time < unfit_until_) return unfit_reason_;
-  if (sample.time - enough_replicas_at_ > kTooFewReplicasMax) {
-    return "fewer than minInSyncReplicas replicas are reachable, so sends are rejected";
-  }
+  if (sample.time - enough_replicas_at_ > kTooFewReplicasMax) return std::string(proto::kUnfitTooFewReplicas);
   if (sample.lacks_unarchived &&
       (!sample.is_master || sample.time - had_unarchived_at_ > kLacksUnarchivedMax))
     return "it lacks segments that are not in tiered storage yet";

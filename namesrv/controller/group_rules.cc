@@ -11,6 +11,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "namesrv/controller/limits.h"
+#include "remoting/protocol/bodies/cluster/unfit_reasons.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::controller {
@@ -306,6 +307,9 @@ Election DecideElection(const GroupState& group) {
     if (!master_active) return NoElection("the master is unresponsive and will be replaced shortly");
     if (!IsHealthy(successor)) return NoElection();
     if (master->state.ineligible_reason.empty()) return DecideForFitMaster(group, *master, best);
+    // Apache's slave takes seconds to follow a new master, and as the master it would acknowledge alone.
+    if (master->state.ineligible_reason == proto::kUnfitTooFewReplicas && !successor.is_orbitmq())
+      return NoElection();
     // The master would only win the election again.
     if (const std::string lack = WhyLogIsShort(group, successor); !lack.empty() && MayLead(*master))
       return NoElection(StrCat("the master is unfit, but the next best replica ", lack));

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "namesrv/controller/slow_disk_detector.h"
+#include "remoting/protocol/bodies/cluster/unfit_reasons.h"
 
 namespace orbitmq::controller {
 namespace {
@@ -31,6 +32,15 @@ class SickReplicaRulesTest : public testing::Test {
   SlowDiskDetector detector_;
   MonoTime now_{};
 };
+
+TEST_F(SickReplicaRulesTest, MasterWithoutItsSlaves_HandsOverOnlyToAnOrbitmqBroker) {
+  beats_[1].state.ineligible_reason = proto::kUnfitTooFewReplicas;
+  EXPECT_NE(HandoverSuccessor(), kNoBroker);
+  beats_[2].state = beats_[3].state = {};
+  EXPECT_EQ(HandoverSuccessor(), kNoBroker);
+  beats_[1].state.ineligible_reason = "the store is not writable";
+  EXPECT_NE(HandoverSuccessor(), kNoBroker);
+}
 
 TEST_F(SickReplicaRulesTest, SlowDisk_CountsOnlyIfItLasts) {
   for (int peak = 0; peak < 5; ++peak) {
