@@ -13,6 +13,7 @@
 #include <random>
 #include <span>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -136,11 +137,15 @@ void PickOrders(orbitmq::SimpleConsumer& warehouse) {
 }  // namespace
 
 int main(int argc, char** argv) try {
-  if (argc != 2 || argv[1][0] == '-') {
-    std::fputs("usage: orbitmq_demo NAMESRV_ADDRESS\n", stderr);
+  const bool plaintext = argc == 3 && std::string_view(argv[2]) == "--allow-plaintext";
+  if ((argc != 2 && !plaintext) || argv[1][0] == '-') {
+    std::fputs("usage: orbitmq_demo NAMESRV_ADDRESS [--allow-plaintext]\n", stderr);
     return 2;
   }
-  Run({.namesrv_addr = argv[1], .offset_persist_interval = Millis(1000), .trace = {.enabled = true}});
+  Run({.namesrv_addr = argv[1],
+       .offset_persist_interval = Millis(1000),
+       .allow_plaintext_credentials = plaintext,
+       .trace = {.enabled = true}});
 } catch (const orbitmq::Error& error) {
   std::fprintf(stderr, "orbitmq_demo: %s\n", error.what());
   return 1;

@@ -325,12 +325,10 @@ def hand_over_works_without_controllers(plain, _):
         plain.namesrv, data="slave", settings=["brokerName=a", "brokerId=1", "brokerRole=SLAVE"]
     )
     address = f"127.0.0.1:{port}"
-    plain.shell(
-        eventually(
-            lambda: plain.api.call("POST", "/replica-groups/a/hand-over", broker=address, dryRun=True)
-        )["command"]
-        + " --dry-run"
+    plan = eventually(
+        lambda: plain.api.call("POST", "/replica-groups/a/hand-over", broker=address, dryRun=True)
     )
+    plain.shell(plan["command"] + " --dry-run")
     for target in (address, plain.broker):
         eventually(lambda target=target: plain.api.call("POST", "/replica-groups/a/hand-over", broker=target))
 
@@ -342,8 +340,7 @@ def hand_over_works_without_controllers(plain, _):
         eventually(is_master)
     slave.signal(signal.SIGSTOP)
     console = Api(url_of(plain.console("--listen=127.0.0.1:0", "--rpc-timeout=1000")))
-    problems = [one["problem"] for one in console.get("/brokers", sort="role")["items"]]
-    assert "needs 2 replicas" in problems[0] and "did not respond" in problems[1], problems
+    assert [one["state"] for one in console.get("/brokers", sort="role")["items"]] == ["failing", "down"]
     slave.kill()
     eventually(lambda: plain.shell(f"! mqadmin clusterList | grep {address}"))
     assert first_item(plain.api, "/brokers", q="not registered")["state"] == "down"

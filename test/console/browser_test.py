@@ -39,7 +39,7 @@ class Site:
         self.bin, self.screenshots = options.bin, options.screenshots
         self.group = Group(sandbox, broker_settings=SETTINGS, secured=True)
         os.environ["NAMESRV_ADDR"] = self.group.namesrv
-        sandbox.start(self.bin / "orbitmq_demo", self.group.namesrv).wait_for("Sending")
+        sandbox.start(self.bin / "orbitmq_demo", self.group.namesrv, "--allow-plaintext").wait_for("Sending")
         # This group stops here, so its lag grows however fast the machine is.
         self.mqadmin("consume", "-t", "orders", "-g", "archive", "-s", "first", "--count", "8")
         self.browser = Browser(self.start_console(), sandbox.workdir, axe)
