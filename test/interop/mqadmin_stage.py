@@ -145,6 +145,10 @@ class Stage:
             return self.slave.broker.encode() not in response.body
 
         until(unregistered, WAIT, 'the NameServer has removed the slave')
+        with wire.Connection(self.pair.broker) as connection:
+            # OrbitMQ's master rejects sends until it is told that the slave is gone for good.
+            if self.kind != 'apache':
+                until(lambda: not connection.call(25, {}, b'totalReplicas=1').remark, WAIT, 'it is forgotten')
 
     def _send(self, topic, queue, body, properties):
         ext = {

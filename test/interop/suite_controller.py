@@ -104,6 +104,10 @@ class Mixed:
         self.group.await_roles(master, slave)
 
     def kill(self, master, successor):
+        if successor is self.orbitmq:  # By default, it would reject sends without its partner.
+            with wire.Connection(successor.broker) as connection:
+                reply = connection.call(25, {}, b'minInSyncReplicas=1')
+            check(reply.code == 0, 'cannot lower minInSyncReplicas', reply)
         master.broker_process.kill()
         self.roles(successor)
 
@@ -233,7 +237,8 @@ class UnderOrbitmq(Mixed):
         try:
             await_more(job, 50)
             master.broker_process.kill()
-            groups[0].await_roles(slave)
+            # The new master lacks its second copy, so its rejections must send the producer elsewhere.
+            until(lambda: groups[0].master() == slave.broker, TIMEOUT_SECONDS, 'the slave is the master')
             await_more(job, 50)
         finally:
             job.stop()
