@@ -44,6 +44,12 @@ def check_lines(text, *lines):
         check(line.split() in found, 'a line is missing: ' + line, text)
 
 
+def update_config(broker, setting):
+    with wire.Connection(broker.broker) as connection:
+        reply = connection.call(25, {}, setting)
+    check(reply.code == 0, 'cannot change the option', setting, reply)
+
+
 def read_store_file(broker, name):
     with open(os.path.join(broker.work, 'store', name)) as file:
         return file.read()
@@ -105,9 +111,7 @@ class Mixed:
 
     def kill(self, master, successor):
         if successor is self.orbitmq:  # By default, it would reject sends without its partner.
-            with wire.Connection(successor.broker) as connection:
-                reply = connection.call(25, {}, b'minInSyncReplicas=1')
-            check(reply.code == 0, 'cannot lower minInSyncReplicas', reply)
+            update_config(successor, b'minInSyncReplicas=1')
         master.broker_process.kill()
         self.roles(successor)
 
@@ -245,6 +249,7 @@ class UnderOrbitmq(Mixed):
         sent = job.of('sent')
         check(not job.of('failed'), 'sends failed', job.of('failed'))
         check({event['status'] for event in sent} == {'SEND_OK'}, 'not every send returned SEND_OK')
+        update_config(slave, b'minInSyncReplicas=1')  # It then confirms the last records that it inherited.
         for group in groups:
             group.check_holds(
                 [(event['offset'], event['key']) for event in sent if event['broker'] == group.name]
@@ -302,6 +307,7 @@ class UnderApache(Mixed):
         for the master that it elected.
         """
         epoch = self.group.epoch()
+        update_config(self.orbitmq, b'totalReplicas=1')  # Apache's controller cannot report the removal.
         self.orbitmq.broker_process.kill()
         until(
             lambda: self.group.epoch() > epoch, TIMEOUT_SECONDS, "the controller detects the master's failure"
