@@ -475,8 +475,6 @@ Progress DiskStore::CloseStep() {
     return Progress::kIdle;
   }
   close_state_ = CloseState::kCheckpoint;
-  // The checkpoint passes through that executor too, so it completes after this.
-  if (options_.has_light_queues()) executors_.dispatch->Post([this] { topics_.FoldJournal(); });
   checkpointer_.Write(
       [this](Result<Done> written) { FinishClose(written.ok() ? MarkCleanShutdown() : written.status()); });
   return Progress::kIdle;

@@ -17,13 +17,6 @@ void TopicCleaner::Publish() {
   std::swap(published_, copy);
 }
 
-void TopicCleaner::FoldJournal() {
-  if (!tombstones_.deleted.has_journal()) return;
-  if (Status s = tombstones_.deleted.Save(deps_.env.files(), deps_.options.root); !s.ok())
-    deps_.env.log().Warn("cannot rewrite the list of deleted topics; keeping its journal",
-                         {{"status", s.ToString()}});
-}
-
 // The tombstone is written first: once it is on disk, no crash can bring the topic back, whatever remains of
 // its queues. A topic without queues also gets a tombstone, because it may still have pending delayed
 // messages.

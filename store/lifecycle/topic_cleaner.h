@@ -41,8 +41,6 @@ class TopicCleaner final {
   // Recovery fills these before the executors run. Call Publish afterwards.
   Tombstones& tombstones() { return tombstones_; }
   void Publish();
-  // Call before a clean shutdown, so that release 0.1.0 finds every tombstone.
-  void FoldJournal();
 
   // Permanently removes the topic's queues that end at or below `end`. On a leader, that is all of them.
   Status Delete(const std::string& topic, LogOffset end);

@@ -63,8 +63,6 @@ class DeletedTopics final {
              LogOffset log_min);
   void AddInMemory(const std::string& topic, const Deletion& deletion);
   bool has_journal() const { return journal_bytes_ > 0; }
-  // Replaces the file and removes the journal, which release 0.1.0 does not read.
-  Status Save(FileSystem& files, const std::string& root);
   // Call after the log was truncated to [min, end) and before it grows again. Lowers tombstones above `end`
   // to `end`, because records written there from now on are new. Replaces the file if anything changed.
   Status Clip(FileSystem& files, const std::string& root, LogOffset min, LogOffset end);
@@ -74,6 +72,8 @@ class DeletedTopics final {
   friend bool operator==(const DeletedTopics& a, const DeletedTopics& b) { return a.topics_ == b.topics_; }
 
  private:
+  // Replaces the file and removes the journal.
+  Status Save(FileSystem& files, const std::string& root);
   Status LoadJournal(FileSystem& files, const std::string& root);
   Status AppendToJournal(FileSystem& files, const std::string& root, const DeletedTopics& added);
   void UpdateHighestOffset();

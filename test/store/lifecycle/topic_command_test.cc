@@ -282,7 +282,9 @@ TEST_F(LiteQueueTest, DeletingLightQueues_WritesBytesInProportion) {
   Overwrite(journal, entries.size(), entries.substr(0, 20));  // A torn entry.
   rebuild();
   Reopen();
-  EXPECT_FALSE(files().Exists(journal)) << "release 0.1.0 does not read it";
+  Append(To("last", "o"));
+  ASSERT_TRUE(DeleteTopic(LiteQueueName("T", "last")).ok());
+  EXPECT_FALSE(files().Exists(journal)) << "the first deletion after a start merges it into the file";
   rebuild();
 }
 
