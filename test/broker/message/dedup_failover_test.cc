@@ -84,7 +84,7 @@ TEST_F(DedupFailoverTest, TruncatedOriginal_IsNeverAcknowledgedAndSuppressesNoth
 
 TEST_F(DedupFailoverTest, Route_AdvertisesTheWindowOnlyWhileItIsSet) {
   EXPECT_NE(RouteFlags() & proto::kRouteFlagDeduplicates, 0);
-  EXPECT_LT(proto::DedupWindowOfRoute(RouteFlags()), proto::kDedupWindowMax);
+  EXPECT_EQ(proto::DedupWindowOfRoute(RouteFlags()), std::chrono::seconds(600));
   UpdateTopic("-dedup.window", RouteFlags());
   EXPECT_EQ(RouteFlags(), 0);
 }

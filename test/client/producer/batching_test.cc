@@ -254,7 +254,7 @@ TEST_F(BatchingTest, SendAsync_OneBrokerHangs_IsLeftLongBeforeTheTimeout) {
 
 TEST_F(BatchingTest, SendAsync_ResendsOrSelectorsWaitForAHungBroker_OthersContinue) {
   StartWithTwoBrokers(Defaults());
-  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  ns_->fake.SetSysFlag(kTopic, proto::RouteFlagsOf(proto::kDedupWindowMax));
   Run(seconds(31));
   a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
   a_->fake.NeverRespondTo(RequestCode::kSendBatchMessage);

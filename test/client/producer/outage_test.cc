@@ -424,12 +424,13 @@ class DedupRetryTest : public OutageTest {
 };
 
 TEST_F(DedupRetryTest, UnknownOutcome_IsRetriedAtTheSameQueue) {
-  const auto attempts = AttemptsAfter(ResponseCode::kSystemError, proto::kRouteFlagDeduplicates);
+  const auto attempts =
+      AttemptsAfter(ResponseCode::kSystemError, proto::RouteFlagsOf(proto::kDedupWindowMax));
   EXPECT_EQ(attempts[0], attempts[1]);
 }
 
 TEST_F(DedupRetryTest, DefiniteRejection_FailsOver) {
-  const auto attempts = AttemptsAfter(ResponseCode::kSystemBusy, proto::kRouteFlagDeduplicates);
+  const auto attempts = AttemptsAfter(ResponseCode::kSystemBusy, proto::RouteFlagsOf(proto::kDedupWindowMax));
   EXPECT_NE(attempts[0].front(), attempts[1].front());
 }
 
@@ -440,7 +441,7 @@ TEST_F(DedupRetryTest, TopicWithoutWindow_FailsOver) {
 
 TEST_F(DedupRetryTest, HandedBackMessage_ReturnsToItsQueue_UntilItsGroupIsRemoved) {
   ns_->fake.SetRoute(kTopic, {&a_->fake, &b_->fake}, 1);
-  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  ns_->fake.SetSysFlag(kTopic, proto::RouteFlagsOf(proto::kDedupWindowMax));
   StartProducer(Options());
   a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
   std::vector<Message> failed;
@@ -465,7 +466,7 @@ TEST_F(DedupRetryTest, IdempotencyKey_DoesNotFailOver) {
 
 TEST_F(DedupRetryTest, WindowDisappears_KeyedSendIsNotRetried) {
   ns_->fake.SetRoute(kTopic, {&a_->fake}, 1);
-  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  ns_->fake.SetSysFlag(kTopic, proto::RouteFlagsOf(proto::kDedupWindowMax));
   StartProducer(Options());
   ASSERT_TRUE(Send(NewMessage("x")).ok());
   ns_->fake.SetSysFlag(kTopic, 0);
@@ -476,7 +477,7 @@ TEST_F(DedupRetryTest, WindowDisappears_KeyedSendIsNotRetried) {
 
 TEST_F(DedupRetryTest, OrderedSend_NotReplicated_IsRetriedUntilItIs) {
   ns_->fake.SetRoute(kTopic, {&a_->fake}, 1);
-  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  ns_->fake.SetSysFlag(kTopic, proto::RouteFlagsOf(proto::kDedupWindowMax));
   StartProducer({.client = Client(), .group = "p", .retries = 0, .ordered = true});
   int times = 3;
   a_->fake.Override(RequestCode::kSendMessageV2, [&](const proto::CommandView&) {
@@ -489,13 +490,13 @@ TEST_F(DedupRetryTest, OrderedSend_NotReplicated_IsRetriedUntilItIs) {
 
 TEST_F(DedupRetryTest, BrokerDiesWithTheSendInFlight_WaitsForItsReturn) {
   ns_->fake.SetRoute(kTopic, {&a_->fake}, 4);
-  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  ns_->fake.SetSysFlag(kTopic, proto::RouteFlagsOf(proto::kDedupWindowMax));
   StartProducer(Options());
   a_->fake.NeverRespondTo(RequestCode::kSendMessageV2);
   const auto sent = SendAsync(NewMessage("x"));
   Run(milliseconds(100));
   ns_->fake.SetRoute(kTopic, {&a_->fake, &b_->fake}, 4);
-  ns_->fake.SetSysFlag(kTopic, proto::kRouteFlagDeduplicates);
+  ns_->fake.SetSysFlag(kTopic, proto::RouteFlagsOf(proto::kDedupWindowMax));
   KillA();
   Run(seconds(1));
   RestartA();

@@ -20,8 +20,7 @@ int32_t RouteFlagsOf(std::chrono::seconds window) {
 }
 
 std::chrono::seconds DedupWindowOfRoute(int32_t topic_sys_flag) {
-  const int32_t seconds = (topic_sys_flag & kRouteFlagsOfDedup) >> kWindowShift;
-  return seconds == 0 ? kDedupWindowMax : std::chrono::seconds(seconds);
+  return std::chrono::seconds((topic_sys_flag & kRouteFlagsOfDedup) >> kWindowShift);
 }
 
 std::chrono::seconds DedupWindowOf(const TopicConfig& topic) {
