@@ -9,7 +9,7 @@
 #   test/campaign.sh failover [COUNT]       all features under all kinds of fault; needs root (200)
 #   test/campaign.sh secured [COUNT]        the same with access control; then changing users and keys (200)
 #   test/campaign.sh tiered [COUNT]         the same with tiered storage, small disks and S3 outages (105)
-#   test/campaign.sh upgrade                from release 0.1.0 to tiered storage, under load; needs root
+#   test/campaign.sh upgrade                from release 0.2.0 and back, under load; needs root
 #   test/campaign.sh election [COUNT]       time to replace a failed master; needs root (500)
 #   test/campaign.sh soak [MINUTES]         leaks and losses in a secured cluster; needs root (90)
 #   test/campaign.sh year                   a year of all features in the generated cluster; needs root

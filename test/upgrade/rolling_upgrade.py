@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades a running cluster of release 0.1.0, rolls it back, upgrades it again and turns on tiered storage.
+"""Upgrades a running cluster of release 0.2.0, turns on tiered storage, rolls it back and upgrades it again.
 
-It follows docs/operating/upgrades.md, with access control and under load. No send may fail. Requires root.
+It follows docs/operating/upgrades.md, with access control and under load. No send may fail. The first upgrade
+is at format level 1, and the rest at level 2, which both releases support. Requires root.
 """
 
 import argparse
@@ -26,7 +27,7 @@ from harness.network import execute
 from harness.s3_server import provide_s3_server
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-OLD_RELEASE = "0.1.0"
+OLD_RELEASE = "0.2.0"
 
 
 def build_old_release():
@@ -94,6 +95,7 @@ class Cluster:
             self.settle()
 
     def install(self, binaries):
+        levels = self.versions("formatLevel")
         self.select(binaries)
         for machine in self.group.machines:
             self.stop(machine.namesrv, machine.namesrv_process)
@@ -101,7 +103,7 @@ class Cluster:
             self.settle()
         self.restart_brokers()
         release = json.loads(execute(binaries / "mqadmin", "--version", "--json"))["version"]
-        assert (self.versions("release"), self.versions("formatLevel")) == ({release}, {1})
+        assert (self.versions("release"), self.versions("formatLevel")) == ({release}, levels)
 
 
 @case
@@ -110,17 +112,8 @@ def upgrade(cluster):
 
 
 @case
-def roll_back(cluster):
-    cluster.install(cluster.old)
-
-
-@case
-def upgrade_again(cluster):
-    cluster.install(cluster.new)
-
-
-@case
 def raise_the_level(cluster):
+    assert cluster.versions("formatLevel") == {1}
     cluster.mqadmin(*tiering.RAISE_LEVEL)
     assert cluster.versions("formatLevel") == {2}
     cluster.settle()
@@ -135,6 +128,16 @@ def turn_on_tiered_storage(cluster):
     tiering.await_deleted(tiering.stores_of(group), end)
     print(f"        the first {end} log bytes have left all disks")
     cluster.settle()
+
+
+@case
+def roll_back(cluster):
+    cluster.install(cluster.old)
+
+
+@case
+def upgrade_again(cluster):
+    cluster.install(cluster.new)
 
 
 @case
