@@ -15,8 +15,7 @@ namespace {
 constexpr int32_t kHandshakeState = 1;
 constexpr int32_t kTransferState = 2;
 constexpr int32_t kEpochEntryBytes = 12;
-// Values of a slave's learner field. Apache's broker and OrbitMQ 0.1.0 read anything but 1 as "not a
-// learner".
+// Values of a slave's learner field. Apache's broker reads anything but 1 as "not a learner".
 constexpr int16_t kLearnerSlave = 1;
 constexpr int16_t kSlaveAcceptingUnflushed = 2;
 

@@ -49,7 +49,7 @@ TEST(FormatLevelCodecTest, Record_CorruptOrSentByAClient_HasTheBaseLevel) {
   }
 }
 
-// Every later release must produce these bytes, so that 0.1.0 recognizes them.
+// Every release must produce these bytes, so that earlier ones recognize them.
 TEST(FormatLevelCodecTest, FileAndFrame_HaveAFrozenLayout) {
   EXPECT_EQ(EncodeLevelFrame(2), std::string("\xFFOMQ\0\0\0\2\x40\0\0\0", 12));
   const std::string file = "OMQLEVEL 2 3642635363\nlater additions\n";
