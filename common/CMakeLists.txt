@@ -51,5 +51,5 @@ orbitmq_module(
     message/recall_handle.cc
     metrics/exposition.cc
     metrics/metrics.cc
-  LIBS ZLIB::ZLIB PkgConfig::ORBITMQ_LZ4 PkgConfig::ORBITMQ_ZSTD PkgConfig::ORBITMQ_DEFLATE)
+  LIBS OpenSSL::Crypto ZLIB::ZLIB PkgConfig::ORBITMQ_LZ4 PkgConfig::ORBITMQ_ZSTD PkgConfig::ORBITMQ_DEFLATE)
 target_compile_definitions(orbitmq_common PRIVATE ORBITMQ_RELEASE="${PROJECT_VERSION}")

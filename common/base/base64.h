@@ -10,9 +10,8 @@ namespace orbitmq {
 // Encodes as in RFC 4648, with padding.
 std::string Base64(std::string_view bytes);
 
-enum class Base64Alphabet { kStandard, kUrl };
-// Padding is optional. Returns nullopt if `text` contains a character outside the alphabet.
-std::optional<std::string> FromBase64(std::string_view text,
-                                      Base64Alphabet alphabet = Base64Alphabet::kStandard);
+// Padding is optional. Returns nullopt if `text` has a character outside the alphabet, or an impossible
+// length.
+std::optional<std::string> FromBase64(std::string_view text);
 
 }  // namespace orbitmq

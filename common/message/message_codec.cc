@@ -80,16 +80,9 @@ std::string_view PropertiesOf(const char* record, size_t total, int32_t sys_flag
   return {record + at + 2, total - at - 2};
 }
 
-// Up to this size, one pass over the finished record is cheaper than combining two CRCs.
-constexpr size_t kSmallRecordBytesMax = 512;
-
-// Stored temporarily in place of the CRC digits of a larger record. PatchRecord combines it with the CRC of
-// the fixed fields.
-struct CrcOfRest {
-  uint32_t crc = 0;    // The CRC of all bytes between the fixed fields and the property.
-  uint32_t shift = 0;  // Crc32ShiftOf the length of those bytes.
-};
-static_assert(sizeof(CrcOfRest) <= kCrcDigits);
+// Up to this size, one pass over the finished record is cheaper than combining two CRCs. In place of its CRC
+// digits, a larger draft holds the CRC of the bytes between the fixed fields and that property.
+constexpr size_t kSmallRecordBytesMax = 2048;
 
 void PutDigits(char* to, uint32_t crc) {
   static constexpr auto kPairs = [] {
@@ -343,15 +336,15 @@ Status AppendRecord(const RecordFields& fields, RecordDraft& draft) {
   out.PutBytes(fields.properties.data(), fields.properties.size());
   if (crc_bytes > 0) {
     if (crc_bytes > kRecordCrcBytes) out.Put<uint8_t>(kPropertyEnd);
-    CrcOfRest of_rest;
+    uint32_t of_rest = 0;
     if (total > kSmallRecordBytesMax) {
       const size_t body_end = at + PrefixBytes(flags) + fields.body.size();
       const std::string_view rest(draft.bytes.data() + body_end, at + total - kRecordCrcBytes - body_end);
-      of_rest = {.crc = Crc32(rest, body_crc), .shift = Crc32ShiftOf(fields.body.size() + rest.size())};
+      of_rest = Crc32(rest, body_crc);
     }
     out.PutBytes(kCrcName.data(), kCrcName.size());
     out.PutBytes(&of_rest, sizeof(of_rest));
-    out.PutBytes("00", kCrcDigits - sizeof(of_rest));
+    out.PutBytes("000000", kCrcDigits - sizeof(of_rest));
     out.Put<uint8_t>(kPropertyEnd);
   }
   ++draft.record_count;
@@ -368,10 +361,11 @@ void PatchRecord(char* record, const RecordPlacement& placement, RecordCrc crc) 
   if (!EndsInCrc(PropertiesOf(record, total, flags))) return;
   char* const digits = record + total - kCrcDigits - 1;
   if (total <= kSmallRecordBytesMax) return PutDigits(digits, BodyCrc({record, total - kRecordCrcBytes}));
-  CrcOfRest rest;
-  std::memcpy(&rest, digits, sizeof(rest));
-  const uint32_t of_prefix = Crc32({record, PrefixBytes(flags)});
-  PutDigits(digits, Crc32Combine(of_prefix, rest.shift, rest.crc) & kCrcMask);
+  uint32_t of_rest = 0;
+  std::memcpy(&of_rest, digits, sizeof(of_rest));
+  const size_t prefix_bytes = PrefixBytes(flags);
+  const size_t rest_bytes = total - kRecordCrcBytes - prefix_bytes;
+  PutDigits(digits, Crc32Combine(Crc32({record, prefix_bytes}), of_rest, rest_bytes) & kCrcMask);
 }
 
 RecordCrcCheck CheckRecordCrc(std::string_view record, const MessageView& view) {

@@ -26,7 +26,10 @@ Result<RecallTarget> ParseRecallHandle(std::string_view handle) {
                   "SendResult::recall_handle is empty: the message had no delivery time, or that time had "
                   "already passed (deliver_at is in milliseconds)");
   }
-  const std::string text = FromBase64(handle, Base64Alphabet::kUrl).value_or("");
+  std::string digits(handle);
+  std::ranges::replace(digits, '-', '+');
+  std::ranges::replace(digits, '_', '/');
+  const std::string text = FromBase64(digits).value_or("");
   std::array<std::string_view, 5> words;
   size_t count = 0;
   for (std::string_view rest = text; count < words.size() && !rest.empty(); ++count) {

@@ -18,6 +18,7 @@ orbitmq_test(NAME posix_errors_test
 orbitmq_test(
   NAME common_test
   SRCS
+    base/base64_test.cc
     base/bounds_test.cc
     base/bytes_test.cc
     base/endpoint_test.cc

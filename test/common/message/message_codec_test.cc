@@ -341,17 +341,15 @@ TEST(RecordCrc, CrcProperty_IsCheckedOnlyInLastPosition) {
   }
 }
 
-TEST(Crc32, CombineJoinsPiecesOfAnyLength) {
-  const std::string before = "the first part";
-  std::string after;
-  for (const size_t bytes : {0u, 1u, 100u, 4095u, 4096u, 4097u, 70'000u, 1u << 20, (16u << 20) + 77u}) {
-    after.resize(bytes, 'b');
-    EXPECT_EQ(Crc32Combine(Crc32(before), Crc32ShiftOf(bytes), Crc32(after)), Crc32(before + after)) << bytes;
+TEST(Record, AnySize_HasTheRightCrc) {
+  for (size_t bytes = 1; bytes <= 4 << 20; bytes += bytes < 2100 ? 1 : bytes) {
+    const std::string body(bytes, 'b');
+    RecordFields fields = HiFields();
+    fields.body = body;
+    const std::string record = EncodeAt(fields, {{5}, {1000}, FromEpochMillis(1)}, RecordCrc::kWhole);
+    ASSERT_EQ(CheckRecordCrc(record, *DecodeMessage(record, BodyCheck::kTrust)), RecordCrcCheck::kMatches)
+        << bytes;
   }
-  // Beyond any lookup table: computes x^(8n) for n = 2^40 in two ways.
-  uint32_t shift = Crc32ShiftOf(uint64_t{1} << 20);
-  for (int i = 0; i < 20; ++i) shift = Crc32Combine(shift, shift, 0);
-  EXPECT_EQ(Crc32ShiftOf(uint64_t{1} << 40), shift);
 }
 
 TEST(Record, EveryTruncation_IsCorrupt) {

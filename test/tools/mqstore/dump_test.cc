@@ -1,19 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
-#include "common/base/base64.h"
 #include "tools/mqstore/dump.h"
 
 namespace orbitmq::tools {
 namespace {
-
-TEST(MqstoreDumpTest, Base64) {
-  EXPECT_EQ(Base64(""), "");
-  EXPECT_EQ(Base64("f"), "Zg==");
-  EXPECT_EQ(Base64("fo"), "Zm8=");
-  EXPECT_EQ(Base64("foobar"), "Zm9vYmFy");
-  EXPECT_EQ(Base64(std::string("\xff\x00\xfe", 3)), "/wD+");
-}
 
 TEST(MqstoreDumpTest, ParseDumpTime_ValidAndInvalidFormats) {
   EXPECT_EQ(ToEpochMillis(*ParseDumpTime("1700000000123")), 1700000000123);
