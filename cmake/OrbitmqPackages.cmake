@@ -41,8 +41,8 @@ set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(maintainer "${PROJECT_SOURCE_DIR}/distribution/debian")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA
   "${maintainer}/postinst;${maintainer}/prerm;${maintainer}/postrm")
-# For object storage. libcurl is loaded on first use, so dpkg-shlibdeps does not see it.
-set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS "libcurl4, ca-certificates")
+# For object storage.
+set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS ca-certificates)
 # mqadmin serves the console of a standalone broker, and the commands that mqcluster suggests use it.
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS "orbitmq-tools, ${CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS}")
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_STRICT_PERMISSION ON)

@@ -34,8 +34,6 @@ SOURCE = pathlib.Path(__file__).resolve().parents[2]
 DOCUMENTS = "share/doc/OrbitMQ"
 # Header-only, static and embedded libraries, which the programs' ELF dependencies do not reveal.
 COMPILED_IN = {"libjs-chart.js", "libprotozero-dev", "rapidjson-dev"}
-# Loaded with dlopen, by remoting/s3/curl_client.cc.
-LIBCURL = "libcurl.so.4"
 CERTIFICATES = "ca-certificates"
 IMAGE_FILES = {
     "etc/passwd": "root:x:0:0::/:/sbin/nologin\norbitmq:x:10001:10001::/var/lib/orbitmq:/sbin/nologin\n",
@@ -141,8 +139,7 @@ def bundle(prefix, libraries):
                       if not path.is_symlink()})
     # The test library's only dependencies are those of liborbitmq.
     roots = [path for path in run_paths if not path.name.startswith("liborbitmq_testing")]
-    loaded = libraries.dependencies([*roots, libraries.paths[LIBCURL]]) | {LIBCURL}
-    sonames = {name for name in loaded if not libraries.is_glibc(name)}
+    sonames = {name for name in libraries.dependencies(roots) if not libraries.is_glibc(name)}
     for soname in sonames:
         directory = "lib/orbitmq/runtime" if soname in CXX_RUNTIME else "lib/orbitmq"
         target = prefix / directory / bundled_name(soname)

@@ -2,6 +2,4 @@
 orbitmq_module(NAME s3 COLD
   SRCS curl_client.cc s3_address.cc s3_credentials.cc s3_protocol.cc s3_store.cc
   DEPS common protocol
-  LIBS OpenSSL::Crypto ${CMAKE_DL_LIBS})
-# libcurl is loaded at run time, so only its headers are needed (decision 0173).
-target_include_directories(orbitmq_s3 SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
+  LIBS OpenSSL::Crypto CURL::libcurl)

@@ -11,54 +11,19 @@
 #include <utility>
 
 #include <curl/curl.h>
-#include <dlfcn.h>
 
 #include "common/base/strings.h"
 
 namespace orbitmq::net {
 namespace {
 
-// libcurl's entry points. The library is never unloaded.
-struct CurlLibrary {
-  void* Find(const char* name) {
-    void* symbol = handle != nullptr ? dlsym(handle, name) : nullptr;
-    if (symbol == nullptr && error.empty()) error = StrCat("it lacks ", name);
-    return symbol;
-  }
-
-  // The tarball and the image bundle it under another name (decision 0132).
-  void* bundled = dlopen("libcurl-orbitmq.so.4", RTLD_NOW | RTLD_LOCAL);
-  void* handle = bundled != nullptr ? bundled : dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-  std::string error = handle != nullptr ? "" : dlerror();
-#define ORBITMQ_CURL_FUNCTION(name) \
-  decltype(&curl_##name) name = reinterpret_cast<decltype(&curl_##name)>(Find("curl_" #name))
-  ORBITMQ_CURL_FUNCTION(global_init);
-  ORBITMQ_CURL_FUNCTION(easy_init);
-  ORBITMQ_CURL_FUNCTION(easy_setopt);
-  ORBITMQ_CURL_FUNCTION(easy_getinfo);
-  ORBITMQ_CURL_FUNCTION(easy_strerror);
-  ORBITMQ_CURL_FUNCTION(easy_cleanup);
-  ORBITMQ_CURL_FUNCTION(slist_append);
-  ORBITMQ_CURL_FUNCTION(slist_free_all);
-  ORBITMQ_CURL_FUNCTION(multi_init);
-  ORBITMQ_CURL_FUNCTION(multi_setopt);
-  ORBITMQ_CURL_FUNCTION(multi_add_handle);
-  ORBITMQ_CURL_FUNCTION(multi_remove_handle);
-  ORBITMQ_CURL_FUNCTION(multi_perform);
-  ORBITMQ_CURL_FUNCTION(multi_info_read);
-  ORBITMQ_CURL_FUNCTION(multi_poll);
-  ORBITMQ_CURL_FUNCTION(multi_wakeup);
-  ORBITMQ_CURL_FUNCTION(multi_cleanup);
-#undef ORBITMQ_CURL_FUNCTION
-  bool ready = error.empty() && global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
-};
-
-const CurlLibrary& Curl() {
-  static const CurlLibrary library;
-  return library;
-}
-
 constexpr long kCurlBufferBytes = 256 << 10;
+
+CURLM* NewCurlMulti() {
+  static const CURLcode initialized = curl_global_init(CURL_GLOBAL_DEFAULT);
+  ORBITMQ_CHECK(initialized == CURLE_OK, "libcurl cannot be initialized");
+  return curl_multi_init();
+}
 
 int OnSocketOpened(void* sockets, curl_socket_t fd, curlsocktype) {
   static_cast<std::set<int>*>(sockets)->insert(fd);
@@ -82,8 +47,8 @@ void AcknowledgeNow(const std::set<int>& sockets) {
 
 struct CurlClient::Transfer {
   ~Transfer() {
-    Curl().easy_cleanup(easy);
-    Curl().slist_free_all(headers);
+    curl_easy_cleanup(easy);
+    curl_slist_free_all(headers);
   }
 
   static size_t OnHeader(char* bytes, size_t, size_t count, void* context) {
@@ -99,8 +64,8 @@ struct CurlClient::Transfer {
     Transfer& self = *static_cast<Transfer*>(context);
     CurlResponse& out = self.response;
     curl_off_t length = -1;
-    Curl().easy_getinfo(self.easy, CURLINFO_RESPONSE_CODE, &out.status);
-    Curl().easy_getinfo(self.easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+    curl_easy_getinfo(self.easy, CURLINFO_RESPONSE_CODE, &out.status);
+    curl_easy_getinfo(self.easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     const size_t limit =
         out.status / 100 == 2 ? self.request.response_bytes_max : limits::kS3SmallResponseBytesMax;
     out.oversized = count > limit - out.body.size();
@@ -112,10 +77,10 @@ struct CurlClient::Transfer {
 
   void Finish(CURLcode code) {
     long sent_bytes = 0;
-    Curl().easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &response.status);
-    Curl().easy_getinfo(easy, CURLINFO_REQUEST_SIZE, &sent_bytes);
+    curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &response.status);
+    curl_easy_getinfo(easy, CURLINFO_REQUEST_SIZE, &sent_bytes);
     if (code == CURLE_OK || response.oversized) return done(std::move(response));
-    const std::string text = Printable(error[0] != '\0' ? error : Curl().easy_strerror(code), sizeof(error));
+    const std::string text = Printable(error[0] != '\0' ? error : curl_easy_strerror(code), sizeof(error));
     if (code == CURLE_PEER_FAILED_VERIFICATION)
       return done(
           Status(StatusCode::kPermissionDenied, text + "; for a private CA, add caFile to the address"));
@@ -131,22 +96,14 @@ struct CurlClient::Transfer {
   char error[CURL_ERROR_SIZE] = {};
 };
 
-Result<std::unique_ptr<CurlClient>> CurlClient::Create(Env& env, Options options) {
-  if (!Curl().ready) {
-    return Status(StatusCode::kNotSupported,
-                  StrCat("object storage needs libcurl; install the package libcurl4: ", Curl().error));
-  }
-  return std::make_unique<CurlClient>(env, std::move(options));
-}
-
 CurlClient::CurlClient(Env& env, Options options)
     : clock_(env.clock()),
       options_(std::move(options)),
-      multi_(Curl().multi_init()),
+      multi_(NewCurlMulti()),
       thread_(env.NewExecutor(
           {.name = "s3-http", .kind = ExecutorKind::kMayBlock, .urgency = Urgency::kBackground})) {
   ORBITMQ_CHECK(multi_ != nullptr, "libcurl is out of memory");
-  Curl().multi_setopt(multi_, CURLMOPT_MAXCONNECTS, 2L * limits::kS3ConcurrentRequestsMax);
+  curl_multi_setopt(multi_, CURLMOPT_MAXCONNECTS, 2L * limits::kS3ConcurrentRequestsMax);
   thread_->Post([this] { Run(); });
 }
 
@@ -155,9 +112,9 @@ CurlClient::~CurlClient() {
     MutexLock lock(mutex_);
     stopping_ = true;
   }
-  Curl().multi_wakeup(multi_);
+  curl_multi_wakeup(multi_);
   // Closing a TLS connection can raise SIGPIPE, which that thread blocks.
-  thread_->Post([this] { Curl().multi_cleanup(multi_); });
+  thread_->Post([this] { curl_multi_cleanup(multi_); });
   thread_->Stop();
 }
 
@@ -169,15 +126,15 @@ void CurlClient::Send(CurlRequest request, Completion<CurlResponse> done) {
     MutexLock lock(mutex_);
     submitted_.push_back(std::move(transfer));
   }
-  Curl().multi_wakeup(multi_);
+  curl_multi_wakeup(multi_);
 }
 
 void CurlClient::Start(Transfer& transfer) {
   const CurlRequest& request = transfer.request;
-  transfer.easy = Curl().easy_init();
-  const auto set = [&](CURLoption option, auto value) { Curl().easy_setopt(transfer.easy, option, value); };
+  transfer.easy = curl_easy_init();
+  const auto set = [&](CURLoption option, auto value) { curl_easy_setopt(transfer.easy, option, value); };
   for (const std::string& header : request.headers)
-    transfer.headers = Curl().slist_append(transfer.headers, header.c_str());
+    transfer.headers = curl_slist_append(transfer.headers, header.c_str());
   set(CURLOPT_URL, request.url.c_str());
   set(CURLOPT_PATH_AS_IS, 1L);
   set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
@@ -213,7 +170,7 @@ void CurlClient::Start(Transfer& transfer) {
     set(CURLOPT_CAINFO, options_.ca_file.c_str());
     set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   }
-  const CURLMcode added = Curl().multi_add_handle(multi_, transfer.easy);
+  const CURLMcode added = curl_multi_add_handle(multi_, transfer.easy);
   ORBITMQ_CHECK(added == CURLM_OK, "libcurl is out of memory");
 }
 
@@ -228,11 +185,11 @@ void CurlClient::Run() {
       waiting.splice(waiting.end(), submitted_);
     }
     int ignored = 0;
-    Curl().multi_perform(multi_, &ignored);
-    while (const CURLMsg* message = Curl().multi_info_read(multi_, &ignored)) {
+    curl_multi_perform(multi_, &ignored);
+    while (const CURLMsg* message = curl_multi_info_read(multi_, &ignored)) {
       const CURLcode code = message->data.result;
       const auto finished = active.extract(message->easy_handle);
-      Curl().multi_remove_handle(multi_, finished.key());
+      curl_multi_remove_handle(multi_, finished.key());
       --active_count[finished.mapped()->request.kind];
       finished.mapped()->Finish(code);
     }
@@ -249,9 +206,9 @@ void CurlClient::Run() {
       }
     }
     waiting.remove(nullptr);
-    Curl().multi_poll(multi_, nullptr, 0, 1000, nullptr);
+    curl_multi_poll(multi_, nullptr, 0, 1000, nullptr);
   }
-  for (const auto& [easy, transfer] : active) Curl().multi_remove_handle(multi_, easy);
+  for (const auto& [easy, transfer] : active) curl_multi_remove_handle(multi_, easy);
 }
 
 }  // namespace orbitmq::net

@@ -46,8 +46,6 @@ class CurlClient final {
     std::string ca_file;  // Empty = libcurl's default.
     std::chrono::seconds stall_timeout;
   };
-  // Loads libcurl on the first call; kNotSupported if that fails.
-  static Result<std::unique_ptr<CurlClient>> Create(Env& env, Options options);
   CurlClient(Env& env, Options options);
   ~CurlClient();
 

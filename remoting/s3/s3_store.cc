@@ -204,10 +204,10 @@ Result<std::unique_ptr<ObjectStore>> OpenS3Store(Env& env, std::string_view addr
   if (!parsed.ok()) return parsed.status();
   const auto ca_file = ChooseCaFile(env.files(), parsed->ca_file);
   if (!ca_file.ok()) return ca_file.status();
-  auto http = CurlClient::Create(env, {.ca_file = *ca_file, .stall_timeout = options.stall_timeout});
-  if (!http.ok()) return http.status();
+  auto http = std::make_unique<CurlClient>(
+      env, CurlClient::Options{.ca_file = *ca_file, .stall_timeout = options.stall_timeout});
   return std::unique_ptr<ObjectStore>(
-      std::make_unique<S3Store>(env, *std::move(parsed), std::move(options), *std::move(http)));
+      std::make_unique<S3Store>(env, *std::move(parsed), std::move(options), std::move(http)));
 }
 
 }  // namespace orbitmq::net

@@ -20,7 +20,7 @@ struct S3Options {
 };
 
 // Opens `s3://BUCKET[/PREFIX][?endpoint=URL&region=R&caFile=PATH&addressing=path|host]`, without network I/O.
-// Errors: kInvalidArgument for a bad address or CA file, and kNotSupported without libcurl.
+// Errors: kInvalidArgument for a bad address or CA file.
 //
 // `env` must be the real Env and outlive the store, which has three threads. Do not destroy the store in one
 // of its completions. Operations retry transient errors. They fail with kNotFound (only Get),

@@ -149,8 +149,7 @@ scripts_work_without_systemd() {
 reloading_needs_no_package() {
   ! grep -E '^Exec(Reload|Stop|StartP)[a-zA-Z]*=' "$root"/usr/lib/systemd/system/*.service |
     grep -v '=sh -c "kill ' || return 1
-  [ "$(dpkg-deb -f "$scratch"/debs/orbitmq-server_*.deb Recommends)" = \
-    "orbitmq-tools, libcurl4, ca-certificates" ]
+  [ "$(dpkg-deb -f "$scratch"/debs/orbitmq-server_*.deb Recommends)" = "orbitmq-tools, ca-certificates" ]
 }
 
 # systemd looks up the units' binaries in the system PATH, so this check substitutes absolute paths.

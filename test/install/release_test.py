@@ -219,7 +219,6 @@ def tarball_installs_the_services(fixture):
 def image_can_use_object_storage(fixture):
     root = fixture.image.root
     assert "BEGIN CERTIFICATE" in (root / "etc/ssl/certs/ca-certificates.crt").read_text()
-    # Credentials are looked up only after libcurl has been loaded.
     expect_failure("no credentials", "unshare", f"--root={root}", "--mount-proc", "/usr/bin/mqstore",
                    "list-backups", "s3://backups", env={"AWS_EC2_METADATA_DISABLED": "true"})
 

@@ -27,8 +27,7 @@ create_image() {
 install_files() {
   local root=$1 bin=$2 distribution=$here/../../distribution
   install -D -t "$root/usr/bin" "$bin"/{mqadmin,mqbroker,mqnamesrv,mqstore}
-  # The programs load libcurl at run time.
-  ldd "$root"/usr/bin/* "$(command -v curl)" |
+  ldd "$root"/usr/bin/* |
     awk '$2 == "=>" && $1 !~ /^lib[cm]\.so/ { print $3 }' | sort -u |
     xargs install -D -t "$root/usr/lib"
   install -D -m 644 -t "$root/usr/lib/systemd/system" "$distribution"/systemd/*.service

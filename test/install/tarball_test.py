@@ -117,7 +117,6 @@ def image_has_all_libraries(unpacked):
     run("cp", "-a", ROOT / "build/dist/image-amd64/rootfs", unpacked.work / "image")
     (unpacked.work / "image/proc").mkdir()
     run(DISTRIBUTION / "release/smoke_test.sh", "/usr/bin", "/var/lib/data", *inside)
-    # Credentials are looked up only after libcurl has been loaded.
     expect_failure("no credentials", *inside, "/usr/bin/mqstore", "list-backups", "s3://backups",
                    env={"PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true"})
 

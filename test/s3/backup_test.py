@@ -41,7 +41,6 @@ def restored_broker_has_the_messages(sandbox, s3):
             assert all(wire.send(connection, "Orders", body, {}).code == 0 for body in batch)
         (backup,) = mqstore("backup", "data", address)
     assert 100_000 < backup["writtenBytes"] < 1_000_000, backup
-    assert "libcurl" not in pathlib.Path(f"/proc/{broker.pid}/maps").read_text()
     broker.kill()
     assert "DefaultCluster/e2e" in mqstore("backup", STORE, address, code=2)
     assert mqstore("prune-backups", address, "--keep=1")[0]["removed"] == [1]
