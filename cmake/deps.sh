@@ -24,7 +24,7 @@ ORBITMQ_EXTENDED_TOOLS=(
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
   "node nodejs" "npm npm" "shellcheck shellcheck" "clang-format-14 clang-format-14"
-  "mkfs.ext4 e2fsprogs"
+  "clang-tidy-19 clang-tidy-19" "mkfs.ext4 e2fsprogs"
 )
 ORBITMQ_IMAGE_TOOLS=("patchelf patchelf")
 ORBITMQ_TARBALL_TOOLS=(

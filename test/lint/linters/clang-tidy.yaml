@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+# Every finding is fatal, so a check belongs here only if what it finds is nearly always a bug.
+Checks:
+  - -*
+  - bugprone-dangling-handle
+  - bugprone-fold-init-type
+  - bugprone-inaccurate-erase
+  - bugprone-infinite-loop
+  - bugprone-integer-division
+  - bugprone-move-forwarding-reference
+  - bugprone-sizeof-container
+  - bugprone-string-constructor
+  - bugprone-stringview-nullptr
+  - bugprone-unused-raii
+  - bugprone-use-after-move
+  - cppcoreguidelines-avoid-capturing-lambda-coroutines
+  - misc-redundant-expression
+  - performance-for-range-copy
+WarningsAsErrors: "*"
+# new_code.py includes the sources from a generated file, and narrows this to the new ones.
+HeaderFilterRegex: ".*"
