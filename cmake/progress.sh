@@ -2,11 +2,24 @@
 # shellcheck shell=bash
 # The progress display for installing packages and building. Tested by test/install/progress_test.py.
 
+# orbitmq_compiling: prints the targets that are being compiled in this checkout. Ninja names only the steps
+# that have finished, and a unity file can take a minute.
+orbitmq_compiling() {
+  local process words targets='' object=' -o [^ ]*CMakeFiles/(orbitmq_)?([^ /]+)\.dir/'
+  for process in /proc/[0-9]*; do
+    [[ $process/cwd/.. -ef build ]] || continue
+    { mapfile -d '' -t words <"$process/cmdline"; } 2>/dev/null || continue
+    [[ ${words[*]} =~ $object && "$targets," != *" ${BASH_REMATCH[2]},"* ]] || continue
+    targets+=", ${BASH_REMATCH[2]}"
+  done
+  printf '%s' "${targets#, }"
+}
+
 # orbitmq_show_progress LABEL: consumes standard input, and shows the elapsed time and ninja's `[done/total]`.
 # A terminal gets one line that changes every second, and anything else a new line every five seconds. The
 # clock drives the display, because one compiler can be silent for minutes.
 orbitmq_show_progress() {
-  local label=$1 interval=5 began=$SECONDS shown=0 elapsed line finished=0 total=0 bar text
+  local label=$1 interval=5 began=$SECONDS shown=0 elapsed line finished=0 total=0 bar text targets
   [ ! -t 1 ] || interval=1
   # A status above 128 is a timeout.
   while read -r -t 0.5 line || (($? > 128)); do
@@ -18,10 +31,13 @@ orbitmq_show_progress() {
     shown=$elapsed
     printf -v text '%s: %d:%02d' "$label" $((elapsed / 60)) $((elapsed % 60))
     if ((total > 0)); then
-      printf -v bar '%*s' $((30 * finished / total)) ''
-      printf -v text '%s [%-30s] %d of %d steps' "$text" "${bar// /#}" "$finished" "$total"
+      printf -v bar '%*s' $((15 * finished / total)) ''
+      printf -v text '%s [%-15s] %d of %d steps' "$text" "${bar// /#}" "$finished" "$total"
+      targets=$(orbitmq_compiling)
+      text+=${targets:+, compiling $targets}
     fi
-    if [ -t 1 ]; then printf '\r%s\033[K' "$text"; else printf '%s\n' "$text"; fi
+    # A line that wraps cannot be overwritten.
+    if [ -t 1 ]; then printf '\r%.79s\033[K' "$text"; else printf '%s\n' "$text"; fi
   done
   [ ! -t 1 ] || printf '\r\033[K'
 }

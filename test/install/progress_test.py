@@ -29,7 +29,10 @@ STAND_INS = {
     "dpkg-query": "[ ! -e installed ] || printf installed",
     "apt-get": 'echo "output of apt-get"; [ "$2" = update ] || { await Installing; touch installed; }',
     "cmake": '[ "$1" = --build ] || { await Configuring; exit; }\n'
-             'echo "[3/40] Building a.o"; await Building; echo "a.cc:1: error: expected"; exit 1',
+             'echo "[3/40] Building a.o"; mkdir -p build/release; cd build/release\n'
+             'for part in 1 2; do c++ -o store/CMakeFiles/orbitmq_store.dir/$part.o & done; wait\n'
+             'echo "a.cc:1: error: expected"; exit 1',
+    "c++": "await ../../Building",
     **dict.fromkeys(("g++", "ninja", "pkg-config", "ccache", "ld.lld"), ""),
 }
 
@@ -75,7 +78,7 @@ def quickstart_shows_each_phase(terminal, sandbox):
     with Script(sandbox.workdir, ["./quickstart.sh"], terminal) as script:
         start, end = ("\r", "\033") if terminal else ("\n", r"(?=\n)")
         for phase, count, rest in (("Installing", 1, ""), ("Configuring", 1, ""),
-                                   ("Building", 2, r" \[## +\] 3 of 40 steps")):
+                                   ("Building", 2, r" \[# +\] 3 of 40 steps, compiling store")):
             shown = [0, *map(int, script.wait_for(rf"{start}{phase}: 0:(\d\d){rest}{end}", count))]
             gaps = [later - earlier for earlier, later in zip(shown, shown[1:])]
             assert all(0 < gap <= GAP_SECONDS_MAX for gap in gaps), shown
