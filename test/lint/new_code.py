@@ -6,8 +6,8 @@ A file is new unless test/lint/older_files.txt lists it. The first run installs 
 """
 
 import argparse
-import collections
 import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
@@ -17,7 +17,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
@@ -38,13 +38,18 @@ NODE_PACKAGES = ("eslint@9.39.5", "@eslint/js@9.39.5", "globals@17.16.0", "types
 PYTHON_PREFIX = ROOT / "build/linters/python"
 NODE_MODULES = ROOT / "build/linters/node/node_modules"
 
-LANGUAGES = {".cc": "C++", ".h": "C++", ".py": "Python", ".js": "JavaScript", ".cjs": "JavaScript",
-             ".mjs": "JavaScript"}
+LANGUAGES = {".cc": "C++", ".cpp": "C++", ".h": "C++", ".py": "Python", ".js": "JavaScript",
+             ".cjs": "JavaScript", ".mjs": "JavaScript"}
+BROWSER_FOLDER = "tools/console/web/"
 
 
 def language(path: str, text: str) -> str | None:
     suffix = pathlib.PurePath(path).suffix
     return "Python" if not suffix and re.match(r"#!.*python", text) else LANGUAGES.get(suffix)
+
+
+def grouped(paths: Collection[str], key: Callable[[str], str]) -> list[list[str]]:
+    return [list(group) for _, group in itertools.groupby(sorted(paths, key=key), key)]
 
 
 def findings(folder: pathlib.Path, *command: object, **variables: object) -> str:
@@ -56,8 +61,8 @@ def findings(folder: pathlib.Path, *command: object, **variables: object) -> str
 
 
 def run_python_checker(folder: pathlib.Path, *command: object) -> str:
-    install(PYTHON_PREFIX, [sys.executable, "-m", "pip", "install", "-q", "--only-binary=:all:", "--target",
-                            str(PYTHON_PREFIX), *PYTHON_PACKAGES])
+    install(PYTHON_PREFIX, [sys.executable, "-m", "pip", "install", "-q", "--only-binary=:all:",
+                            "--root-user-action=ignore", "--target", str(PYTHON_PREFIX), *PYTHON_PACKAGES])
     return findings(folder, sys.executable, "-P", "-m", *command, PYTHONPATH=PYTHON_PREFIX)
 
 
@@ -71,24 +76,25 @@ def translation_units(root: pathlib.Path, paths: list[str]) -> Iterator[tuple[li
     """Yields groups of files with their compiler flags.
 
     Most of clang-tidy's time goes into shared headers. So sources are grouped as in the build's unity files,
-    where their local names cannot clash, and all headers form one more group.
+    where their local names cannot clash, and headers by module.
     """
     commands = {pathlib.Path(entry["file"]): shlex.split(entry["command"])
                 for entry in json.loads((root / COMPILE_COMMANDS).read_text())}
-    includes = sorted({word for words in commands.values() for word in words if word.startswith("-I")})
-    left = {(root / path).resolve() for path in paths}
+    every_word = sorted(set(itertools.chain(*commands.values())))
+    includes = [word for word in every_word if word.startswith("-I")]
+    left = {root / path: path for path in paths}
     for unit, words in commands.items():
         members = [unit]
         if unit.parent.name.endswith("_united"):
             members = [unit.parent / name for name in re.findall(r'"(.+)"', unit.read_text())]
-        group = [member for member in map(pathlib.Path.resolve, members) if member in left]
-        left -= set(group)
-        if group:
-            yield list(map(str, group)), [*includes, *(word for word in words if word.startswith("-D"))]
-    if headers := sorted(str(path) for path in left if path.suffix == ".h"):
-        yield headers, includes
-    # Examples and other programs that have builds of their own.
-    yield from (([str(path)], includes) for path in sorted(left) if path.suffix != ".h")
+        if group := [left.pop(member) for member in map(pathlib.Path.resolve, members) if member in left]:
+            yield group, [*includes, *(word for word in words if word.startswith("-D"))]
+    # The rest belong to no target, so they get the settings of all: headers, and separately built examples.
+    flags = [*includes, *(word for word in every_word if re.match(r'-DORBITMQ_\w+="', word))]
+    # A source includes its own header.
+    headers = [path for path in left.values() if path.endswith(".h") and f"{path[:-2]}.cc" not in paths]
+    yield from ((group, flags) for group in grouped(headers, lambda path: path.partition("/")[0]))
+    yield from (([path], flags) for path in left.values() if not path.endswith(".h"))
 
 
 def clang_tidy(root: pathlib.Path, paths: list[str]) -> str:
@@ -100,9 +106,9 @@ def clang_tidy(root: pathlib.Path, paths: list[str]) -> str:
     def check(unit: tuple[list[str], list[str]]) -> str:
         group, flags = unit
         with tempfile.NamedTemporaryFile("w", suffix=".cc") as source:
-            print(*(f'#include "{path}"' for path in group), sep="\n", file=source, flush=True)
+            print(*(f'#include "{root / path}"' for path in group), sep="\n", file=source, flush=True)
             return findings(root, CLANG_TIDY, "--quiet", f"--config-file={SETTINGS}/clang-tidy.yaml",
-                            "--line-filter=" + json.dumps([{"name": f"/{path}"} for path in paths]),
+                            "--line-filter=" + json.dumps([{"name": str(root / path)} for path in paths]),
                             source.name, "--", "-std=c++20", *flags)
 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
@@ -115,11 +121,8 @@ def ruff(root: pathlib.Path, paths: list[str]) -> str:
 
 def mypy(root: pathlib.Path, paths: list[str]) -> str:
     """Checks each directory separately, because scripts in different ones can have the same name."""
-    folders = collections.defaultdict(list)
-    for path in paths:
-        folders[os.path.dirname(path)].append(path)
     return "".join(run_python_checker(root, "mypy", "--config-file", SETTINGS / "mypy.ini", *group)
-                   for group in folders.values())
+                   for group in grouped(paths, os.path.dirname))
 
 
 def eslint(root: pathlib.Path, paths: list[str]) -> str:
@@ -135,46 +138,60 @@ def tsc(root: pathlib.Path, paths: list[str]) -> str:
             (folder / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(root / path, folder / path)
         (folder / "absent.d.ts").write_text("declare module '*';\n")
-        return run_node_checker(folder, "tsc", "--allowJs", "--checkJs", "--strict", "--noEmit",
-                                "--skipLibCheck", "--target", "es2022", "--module", "preserve",
-                                "--moduleDetection", "force", "--typeRoots", NODE_MODULES / "@types",
-                                "--types", "node", "absent.d.ts", *paths)
+        options = ["--allowJs", "--checkJs", "--strict", "--noEmit", "--skipLibCheck", "--target", "es2022",
+                   "--module", "preserve", "--moduleDetection", "force", "absent.d.ts"]
+        node = ["--lib", "es2022", "--typeRoots", str(NODE_MODULES / "@types"), "--types", "node"]
+        groups = grouped(paths, lambda path: "browser" if path.startswith(BROWSER_FOLDER) else "node")
+        return "".join(run_node_checker(folder, "tsc", *options, *group,
+                                        *([] if group[0].startswith(BROWSER_FOLDER) else node))
+                       for group in groups)
 
 
 LINTERS = {"clang-tidy": ("C++", clang_tidy), "ruff": ("Python", ruff), "ESLint": ("JavaScript", eslint)}
 TYPE_CHECKERS = {"mypy": ("Python", mypy), "tsc": ("JavaScript", tsc)}
 
 
-def check(root: pathlib.Path, only: Sequence[str] = ()) -> Iterator[tuple[str, str]]:
-    """Yields the name and the findings of each checker that has files to check."""
+def check(root: pathlib.Path, only: Collection[str] | None = None) -> Iterator[tuple[str, str]]:
+    """Yields what was checked, and the findings."""
     texts = tree.read_tree(root, HERE).files
     older = set(tree.read_list(root / OLDER_FILES))
-    yield OLDER_FILES, "".join(f"{path} is gone: write its new path there, or delete its line\n"
-                               for path in sorted(older - texts.keys()))
-    new = sorted((texts.keys() - older) & set(only or texts))
-    source = [path for path in new if not path.startswith("test/")]
-    for checkers, candidates in ((LINTERS, new), (TYPE_CHECKERS, source)):
-        for name, (wanted, checker) in checkers.items():
-            if paths := [path for path in candidates if language(path, texts[path]) == wanted]:
-                yield name, checker(root, paths)
+    if gone := sorted(older - texts.keys()):
+        # A moved file would count as new, and its findings would bury this.
+        yield OLDER_FILES, "".join(f"{path} is gone: change or delete its line\n" for path in gone)
+        return
+    new = {path: language(path, text) for path, text in texts.items() if path not in older}
+    for name, (wanted, checker) in (LINTERS | TYPE_CHECKERS).items():
+        paths = [path for path in new if new[path] == wanted]
+        if name in TYPE_CHECKERS:
+            paths = [path for path in paths if not path.startswith("test/")]
+        if chosen := [path for path in paths if only is None or path in only]:
+            # A change of types also affects the files that use them.
+            yield name, checker(root, paths if name in TYPE_CHECKERS else chosen)
 
 
-def file_in_repository(text: str) -> str:
-    path = pathlib.Path(text).resolve()
-    if not path.is_file() or not path.is_relative_to(ROOT):
-        raise argparse.ArgumentTypeError(f"'{text}' is not a file of this repository")
-    return str(path.relative_to(ROOT))
+def changed_files(commit: str) -> list[str]:
+    """Returns the files that differ from the commit, or are untracked."""
+    listings = (subprocess.check_output(["git", *command], cwd=ROOT, text=True)
+                for command in (("diff", "-z", "--name-only", commit, "--"),
+                                ("ls-files", "-z", "--others", "--exclude-standard")))
+    return "".join(listings).split("\0")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("file", nargs="*", type=file_in_repository,
-                        help="check only these files, as far as they are new (default: all new files)")
-    status = 0
-    for name, text in check(ROOT, parser.parse_args().file):
-        print(f"{name}: failed\n{text}" if text else f"{name}: ok", flush=True)
-        status |= bool(text)
-    return status
+    parser.add_argument("commit", nargs="?",
+                        help="check only what has changed since this commit, such as HEAD (default: all)")
+    commit = parser.parse_args().commit
+    failed = []
+    try:
+        for name, text in check(ROOT, changed_files(commit) if commit else None):
+            print(f"{name}: failed\n{text}" if text else f"{name}: ok", flush=True)
+            failed.append(bool(text))
+    except (OSError, subprocess.CalledProcessError) as error:
+        sys.exit(f"error: {error}")
+    if not failed:
+        print("There is no new code to check.")
+    return int(any(failed))
 
 
 if __name__ == "__main__":

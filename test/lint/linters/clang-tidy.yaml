@@ -13,7 +13,10 @@ Checks:
   - bugprone-stringview-nullptr
   - bugprone-unused-raii
   - bugprone-use-after-move
+  - clang-diagnostic-dangling*
+  - clang-diagnostic-return-stack-address
   - cppcoreguidelines-avoid-capturing-lambda-coroutines
+  - misc-definitions-in-headers
   - misc-redundant-expression
   - performance-for-range-copy
 WarningsAsErrors: "*"
