@@ -10,7 +10,8 @@ COPY cmake/deps.sh cmake/progress.sh cmake/
 RUN ["bash", "-c", ". cmake/deps.sh && orbitmq_install_packages image"]
 COPY . .
 ENV CCACHE_DISABLE=1
-RUN cmake --preset release && cmake --build build/release --target server tools && \
+RUN cmake --preset release -DORBITMQ_COLD_OPTIMIZATION= && \
+    cmake --build build/release --target server tools && \
     distribution/release/pack.py --image-only build/release build/dist && mv build/dist/image-* /image && \
     rm -rf build
 

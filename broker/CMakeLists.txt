@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The options. The migration check of mqadmin reads them too.
 orbitmq_module(NAME broker_config
-  SRCS
+  COLD_SRCS
     config/advertised_address.cc
     config/broker_options.cc
     config/broker_ports.cc
@@ -15,10 +15,8 @@ orbitmq_module(NAME broker_config
 
 orbitmq_module(NAME broker
   SRCS
-    archive_setup.cc
     body_subjects.cc
     broker.cc
-    broker_tables.cc
     grpc/broker_links.cc
     grpc/client_session.cc
     grpc/cluster_view.cc
@@ -31,16 +29,124 @@ orbitmq_module(NAME broker
     grpc/master_watches.cc
     grpc/message_conversion.cc
     grpc/producer_calls.cc
-    grpc/route_calls.cc
-    grpc/telemetry.cc
     handler_table.cc
-    limit_probes.cc
     request_dispatcher.cc
     access/access_control.cc
-    access/change_description.cc
-    access/denied_consumers.cc
     access/required_rights.cc
     access/user_connections.cc
+    clients/client_entry.cc
+    clients/client_table.cc
+    clients/draining_queues.cc
+    clients/member_notifier.cc
+    clients/parked_requests.cc
+    clients/queue_claims.cc
+    clients/queue_locks.cc
+    clients/run_ids.cc
+    clients/request_filters.cc
+    clients/requesters.cc
+    delay/delay_queues.cc
+    elected_durability/ack_gate.cc
+    elected_durability/durable_state.cc
+    elected_durability/metadata_log.cc
+    elected_durability/offset_journal.cc
+    lite/lite_expiry.cc
+    message/admission.cc
+    message/deduplicator.cc
+    message/message_identity.cc
+    message/record_resolver.cc
+    message/put_hooks.cc
+    message/put_message.cc
+    message/queue_scan.cc
+    message/timer_messages.cc
+    metadata/consumer_offsets.cc
+    metadata/derived_topics.cc
+    metadata/group_table.cc
+    metadata/offset_copies.cc
+    metadata/offset_fences.cc
+    metadata/offset_table.cc
+    metadata/persisted_file.cc
+    metadata/quota_table.cc
+    metadata/retention_table.cc
+    metadata/saves.cc
+    metadata/shared_table.cc
+    metadata/table_journal.cc
+    metadata/table_version.cc
+    metadata/topic_table.cc
+    metadata/user_table.cc
+    pop/lease_window.cc
+    pop/lite_delivery.cc
+    pop/lite_requests.cc
+    pop/lite_subscriptions.cc
+    pop/pop_consumers.cc
+    pop/pop_journal.cc
+    pop/pop_tracker.cc
+    pop/pop_window.cc
+    quota/quota_ledger.cc
+    quota/request_throttle.cc
+    pop/pop_polls.cc
+    pop/pop_reads.cc
+    pop/pop_replay.cc
+    pop/pop_requests.cc
+    pop/pop_retries.cc
+    pop/pop_service.cc
+    replication/epoch_frames.cc
+    replication/epoch_history.cc
+    replication/ha_master.cc
+    replication/log_chunker.cc
+    replication/ha_service.cc
+    replication/in_sync_set.cc
+    replication/leader_term.cc
+    replication/replica_session.cc
+    replication/second_copy.cc
+    replication/record_assembler.cc
+    requests/assignment_handler.cc
+    requests/client_handler.cc
+    requests/light_queue_admission.cc
+    requests/offset_handler.cc
+    requests/pull_handler.cc
+    requests/query_handler.cc
+    requests/queue_reads.cc
+    requests/reply_handler.cc
+    requests/retry_router.cc
+    requests/send_drain.cc
+    requests/send_handler.cc
+    requests/send_positions.cc
+    routing/remote_consumers.cc
+    routing/topic_routes.cc
+    service/master_services.cc
+    service/read_pool.cc
+    service/retention_hold.cc
+    service/set_aside.cc
+    standby/remote_escape_appender.cc
+    standby/pull_redirector.cc
+    standby/send_forwarder.cc
+    standby/standby_rules.cc
+    stats/broker_stats.cc
+    timer/timer_checkpoint.cc
+    timer/timer_delivery.cc
+    timer/timer_metrics.cc
+    timer/timer_index.cc
+    timer/timer_log.cc
+    timer/timer_rate_limiter.cc
+    timer/timer_progress.cc
+    timer/timers.cc
+    transaction/open_transactions.cc
+    transaction/transaction_checker.cc
+    transaction/transaction_metrics.cc
+    transaction/transaction_tracker.cc
+    transaction/transaction_messages.cc
+    transaction/transaction_recovery.cc
+    transaction/transaction_requests.cc
+    transaction/transactions.cc
+    transaction/transactions_ended_on_slave.cc
+  COLD_SRCS
+    archive_setup.cc
+    broker_tables.cc
+    grpc/route_calls.cc
+    grpc/telemetry.cc
+    limit_probes.cc
+    access/change_description.cc
+    access/denied_consumers.cc
     admin/archive_admin.cc
     admin/broker_admin.cc
     admin/broker_metrics.cc
@@ -60,21 +166,6 @@ orbitmq_module(NAME broker
     admin/topic_admin.cc
     admin/topic_retention_sync.cc
     admin/user_admin.cc
-    clients/client_entry.cc
-    clients/client_table.cc
-    clients/draining_queues.cc
-    clients/member_notifier.cc
-    clients/parked_requests.cc
-    clients/queue_claims.cc
-    clients/queue_locks.cc
-    clients/run_ids.cc
-    clients/request_filters.cc
-    clients/requesters.cc
-    delay/delay_queues.cc
-    elected_durability/ack_gate.cc
-    elected_durability/durable_state.cc
-    elected_durability/metadata_log.cc
-    elected_durability/offset_journal.cc
     elected_durability/topic_commands.cc
     failover/cluster_tables.cc
     failover/controller_link.cc
@@ -90,118 +181,28 @@ orbitmq_module(NAME broker
     failover/split_brain_detector.cc
     failover/static_role.cc
     lite/lite_admin.cc
-    lite/lite_expiry.cc
     lite/lite_lag.cc
-    message/admission.cc
-    message/deduplicator.cc
-    message/message_identity.cc
-    message/record_resolver.cc
-    message/put_hooks.cc
-    message/put_message.cc
-    message/queue_scan.cc
-    message/timer_messages.cc
     metadata/attributes.cc
-    metadata/consumer_offsets.cc
-    metadata/derived_topics.cc
-    metadata/group_table.cc
-    metadata/offset_copies.cc
-    metadata/offset_fences.cc
     metadata/offset_removal.cc
-    metadata/offset_table.cc
-    metadata/persisted_file.cc
-    metadata/quota_table.cc
     metadata/request_modes.cc
-    metadata/retention_table.cc
-    metadata/saves.cc
-    metadata/shared_table.cc
     metadata/table_copy.cc
-    metadata/table_journal.cc
-    metadata/table_version.cc
-    metadata/topic_table.cc
-    metadata/user_table.cc
     pop/apache_revive_log.cc
-    pop/lease_window.cc
-    pop/lite_delivery.cc
-    pop/lite_requests.cc
-    pop/lite_subscriptions.cc
     pop/pop_admin.cc
-    pop/pop_consumers.cc
-    pop/pop_journal.cc
-    pop/pop_tracker.cc
-    pop/pop_window.cc
-    quota/quota_ledger.cc
-    quota/request_throttle.cc
-    pop/pop_polls.cc
-    pop/pop_reads.cc
-    pop/pop_replay.cc
-    pop/pop_requests.cc
-    pop/pop_retries.cc
     pop/pop_search.cc
-    pop/pop_service.cc
     replication/boot_file.cc
     replication/election_files.cc
-    replication/epoch_frames.cc
     replication/epoch_handshake.cc
-    replication/epoch_history.cc
-    replication/ha_master.cc
-    replication/log_chunker.cc
-    replication/ha_service.cc
-    replication/in_sync_set.cc
-    replication/leader_term.cc
     replication/log_comparison.cc
     replication/offset_handshake.cc
-    replication/replica_session.cc
-    replication/second_copy.cc
-    replication/record_assembler.cc
-    requests/assignment_handler.cc
-    requests/client_handler.cc
-    requests/light_queue_admission.cc
-    requests/offset_handler.cc
-    requests/pull_handler.cc
-    requests/query_handler.cc
-    requests/queue_reads.cc
-    requests/reply_handler.cc
-    requests/retry_router.cc
-    requests/send_drain.cc
-    requests/send_handler.cc
-    requests/send_positions.cc
     routing/nameserver_list.cc
     routing/route_publisher.cc
-    routing/remote_consumers.cc
-    routing/topic_routes.cc
-    service/master_services.cc
-    service/read_pool.cc
-    service/retention_hold.cc
-    service/set_aside.cc
-    standby/remote_escape_appender.cc
-    standby/pull_redirector.cc
     standby/replica_group.cc
-    standby/send_forwarder.cc
-    standby/standby_rules.cc
     standby/standby_sync.cc
     standby/table_fetch.cc
-    stats/broker_stats.cc
     stats/deleted_names.cc
     stats/deleted_unread_counter.cc
     stats/unread_scanner.cc
-    timer/timer_checkpoint.cc
-    timer/timer_delivery.cc
-    timer/timer_metrics.cc
-    timer/timer_index.cc
     timer/timer_listing.cc
-    timer/timer_log.cc
-    timer/timer_rate_limiter.cc
-    timer/timer_progress.cc
-    timer/timers.cc
-    transaction/open_transactions.cc
-    transaction/transaction_checker.cc
-    transaction/transaction_metrics.cc
-    transaction/transaction_tracker.cc
-    transaction/transaction_messages.cc
-    transaction/transaction_recovery.cc
-    transaction/transaction_requests.cc
-    transaction/transactions.cc
-    transaction/transactions_ended_on_slave.cc
   DEPS broker_config grpc s3 stubs remoting protocol store common)
 set_property(TARGET orbitmq_broker PROPERTY FREE_COROUTINES ON)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags

@@ -1,15 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_module(NAME client
   SRCS
-    admin/admin_client.cc
-    admin/admin_core.cc
-    admin/admin_operations.cc
-    admin/admin_rpc.cc
-    admin/server_changes.cc
-    admin/cluster_operation.cc
-    config/option_keys.cc
-    config/option_values.cc
-    config/options.cc
     group/assigned_queues.cc
     group/commit_point.cc
     group/consume_stats.cc
@@ -19,7 +10,6 @@ orbitmq_module(NAME client
     group/consumer_statistics.cc
     group/fetch_budget.cc
     group/filter_errors.cc
-    group/group_diagnostics.cc
     group/group_member.cc
     group/offset_file.cc
     group/process_queue.cc
@@ -84,6 +74,17 @@ orbitmq_module(NAME client
     runtime/process_context.cc
     runtime/route_cache.cc
     runtime/version.cc
+  COLD_SRCS
+    admin/admin_client.cc
+    admin/admin_core.cc
+    admin/admin_operations.cc
+    admin/admin_rpc.cc
+    admin/server_changes.cc
+    admin/cluster_operation.cc
+    config/option_keys.cc
+    config/option_values.cc
+    config/options.cc
+    group/group_diagnostics.cc
   DEPS stubs)
 set_target_properties(orbitmq_client PROPERTIES FREE_COROUTINES ON)
 

@@ -189,13 +189,26 @@ function(orbitmq_label_test name labels targets)
   set_property(TEST ${name} PROPERTY LABELS ${labels})
 endfunction()
 
-# orbitmq_sources(TARGET SOURCE...): adds the sources to the target. With ORBITMQ_UNITE, it only records them
-# for orbitmq_add_unity_files.
+# orbitmq_sources(TARGET SOURCE... [COLD_SRCS SOURCE...]): adds the sources to the target. With ORBITMQ_UNITE,
+# it only records them for orbitmq_add_unity_files. COLD_SRCS are not performance-sensitive (decision 0068).
 function(orbitmq_sources target)
-  if(NOT ORBITMQ_UNITE OR ARGC LESS 3)
-    target_sources(${target} PRIVATE ${ARGN})
-    return()
+  cmake_parse_arguments(S "" "" "COLD_SRCS" ${ARGN})
+  set(sources ${S_UNPARSED_ARGUMENTS})
+  # The simulation runs cold sources, and would be too slow if they were both instrumented and unoptimized.
+  if(S_COLD_SRCS AND ORBITMQ_UNITE AND ORBITMQ_COLD_OPTIMIZATION AND NOT ORBITMQ_SANITIZE)
+    orbitmq_plan_unity_files(${target} ${target}_cold_united ${S_COLD_SRCS})
+  else()
+    list(APPEND sources ${S_COLD_SRCS})
   endif()
+  list(LENGTH sources count)
+  if(ORBITMQ_UNITE AND count GREATER 1)
+    orbitmq_plan_unity_files(${target} ${target}_united ${sources})
+  elseif(sources)
+    target_sources(${target} PRIVATE ${sources})
+  endif()
+endfunction()
+
+function(orbitmq_plan_unity_files target folder)
   set(sources)
   foreach(source IN LISTS ARGN)
     # Ninja rejects two different paths to the same file.
@@ -203,7 +216,7 @@ function(orbitmq_sources target)
     list(APPEND sources "${source}")
   endforeach()
   set_property(GLOBAL APPEND_STRING PROPERTY ORBITMQ_UNITY_PLAN
-    "${target};${CMAKE_CURRENT_BINARY_DIR}/${target}_united;${sources}\n")
+    "${target};${CMAKE_CURRENT_BINARY_DIR}/${folder};${sources}\n")
   # The grouping depends on the sources' contents.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})
 endfunction()
@@ -226,16 +239,23 @@ function(orbitmq_add_unity_files)
   string(REGEX MATCHALL "[^\n]+" lines "${output}")
   foreach(line IN LISTS lines)
     string(REGEX MATCH "^([^ ]+) (.+)$" _ "${line}")
-    target_sources(${CMAKE_MATCH_1} PRIVATE "${CMAKE_MATCH_2}")
+    set(target ${CMAKE_MATCH_1})
+    set(path "${CMAKE_MATCH_2}")
+    target_sources(${target} PRIVATE "${path}")
+    if(path MATCHES "_cold_united/[^/]+$")
+      set_source_files_properties("${path}" TARGET_DIRECTORY ${target} PROPERTIES
+        COMPILE_OPTIONS ${ORBITMQ_COLD_OPTIMIZATION} SKIP_PRECOMPILE_HEADERS ON)
+    endif()
   endforeach()
 endfunction()
 
-# orbitmq_module(NAME store SRCS a.cc b.cc DEPS common [LIBS ZLIB::ZLIB ...] [COLD])
-# Defines the internal static library orbitmq_<name>. COLD marks code that is not performance-sensitive.
+# orbitmq_module(NAME store SRCS a.cc b.cc [COLD_SRCS c.cc] DEPS common [LIBS ZLIB::ZLIB ...] [COLD])
+# Defines the internal static library orbitmq_<name>. COLD marks all of it as not performance-sensitive, also
+# in sanitizer builds.
 function(orbitmq_module)
-  cmake_parse_arguments(M "COLD" "NAME" "SRCS;DEPS;LIBS" ${ARGN})
+  cmake_parse_arguments(M "COLD" "NAME" "SRCS;COLD_SRCS;DEPS;LIBS" ${ARGN})
   add_library(orbitmq_${M_NAME} STATIC)
-  orbitmq_sources(orbitmq_${M_NAME} ${M_SRCS})
+  orbitmq_sources(orbitmq_${M_NAME} ${M_SRCS} COLD_SRCS ${M_COLD_SRCS})
   target_link_libraries(orbitmq_${M_NAME} PUBLIC orbitmq_flags orbitmq_injected)
   if(M_COLD)
     target_compile_options(orbitmq_${M_NAME} PRIVATE ${ORBITMQ_COLD_OPTIMIZATION})
@@ -265,9 +285,9 @@ endif()
 # orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv [LIBS gflags] [INSTALL] [COMPONENT server])
 # Defines <build>/bin/<name>. INSTALL also adds it to an install component, by default `tools`.
 function(orbitmq_program)
-  cmake_parse_arguments(P "INSTALL" "NAME;COMPONENT" "SRCS;DEPS;LIBS" ${ARGN})
+  cmake_parse_arguments(P "INSTALL" "NAME;COMPONENT" "SRCS;COLD_SRCS;DEPS;LIBS" ${ARGN})
   add_executable(${P_NAME})
-  orbitmq_sources(${P_NAME} ${P_SRCS})
+  orbitmq_sources(${P_NAME} ${P_SRCS} COLD_SRCS ${P_COLD_SRCS})
   target_link_libraries(${P_NAME} PRIVATE orbitmq_flags)
   # Use -fPIC instead of -fPIE so that the libraries' precompiled headers can be reused.
   set_target_properties(${P_NAME} PROPERTIES POSITION_INDEPENDENT_CODE OFF)

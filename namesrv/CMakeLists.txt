@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 orbitmq_module(NAME controller
-  SRCS
+  COLD_SRCS
     controller/cluster_directory.cc
     controller/consensus.cc
     controller/controller.cc

@@ -100,7 +100,7 @@ def stages():
                 for name, label, tree in rows]
 
     result = [Stage("build", build("release"))]
-    result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 10), ("format", 2, 5),
+    result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 10), ("format", 2, 20),
                          ("e2e-long", 4, 20), ("shells", 1, 5), ("s3", 1, 10), ("install", 2, 15),
                          ("interop", 1, 30))
     result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"))
@@ -421,6 +421,9 @@ def chosen_stages(names):
     known = stages()
     chosen = [stage for stage in known if stage.name in names]
     only_checks = set(names) <= {"lint", "format"}
+    labels = [label for stage in chosen for label in stage.labels]
+    if labels and set(names) <= set(SUITES["core"]):
+        known[0].commands = build("release", *("tests_" + label for label in labels))
     needs_release = any(stage.tree == "release" and stage.name != "build" for stage in chosen)
     if needs_release and "build" not in names and not only_checks:
         chosen.insert(0, known[0])  # Quick when nothing has changed.

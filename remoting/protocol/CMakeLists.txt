@@ -8,30 +8,15 @@ orbitmq_module(NAME protocol
     header_codec.cc
     json_header_reader.cc
     json_plain_header.cc
-    bodies/cluster/admin_bodies.cc
-    bodies/cluster/archive_bodies.cc
-    bodies/cluster/broker_inspection.cc
-    bodies/cluster/console_bodies.cc
-    bodies/cluster/controller.cc
-    bodies/cluster/lite_reports.cc
     bodies/cluster/register_broker.cc
     bodies/cluster/route.cc
-    bodies/cluster/stats_bodies.cc
-    bodies/cluster/unsaved_config.cc
     bodies/data_version.cc
     bodies/groups/client_bodies.cc
     bodies/groups/heartbeat.cc
     bodies/groups/offset_bodies.cc
     bodies/groups/pop_codec.cc
     bodies/groups/redelivery.cc
-    bodies/groups/running_info.cc
     bodies/groups/subscription_group.cc
-    bodies/messages/timer_bodies.cc
-    bodies/messages/transaction_bodies.cc
-    bodies/security/auth_bodies.cc
-    bodies/security/cluster_tables.cc
-    bodies/security/quota_bodies.cc
-    bodies/security/stored_users.cc
     bodies/topics/batch_topics.cc
     bodies/topics/dedup_window.cc
     bodies/topics/lite_topics.cc
@@ -41,6 +26,22 @@ orbitmq_module(NAME protocol
     bodies/topics/unsupported_topics.cc
     json/json_document.cc
     json/json_writer.cc
+  COLD_SRCS
+    bodies/cluster/admin_bodies.cc
+    bodies/cluster/archive_bodies.cc
+    bodies/cluster/broker_inspection.cc
+    bodies/cluster/console_bodies.cc
+    bodies/cluster/controller.cc
+    bodies/cluster/lite_reports.cc
+    bodies/cluster/stats_bodies.cc
+    bodies/cluster/unsaved_config.cc
+    bodies/groups/running_info.cc
+    bodies/messages/timer_bodies.cc
+    bodies/messages/transaction_bodies.cc
+    bodies/security/auth_bodies.cc
+    bodies/security/cluster_tables.cc
+    bodies/security/quota_bodies.cc
+    bodies/security/stored_users.cc
   DEPS common)
 # The name of this variable depends on the RapidJSON package.
 target_include_directories(orbitmq_protocol SYSTEM PRIVATE

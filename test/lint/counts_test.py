@@ -191,6 +191,14 @@ def check_suites():
             and [packages(), packages("unit"), packages("core", "asan")] == ["test", "test", "all"])
 
 
+def check_built_targets():
+    """Stages of the core suite build only their own programs, and anything else builds everything."""
+    def targets(*names):
+        return stages.chosen_stages(names)[0].commands[-1].args[4:]
+    return (targets("sim") == ["tests_sim"] and targets("build") == targets("unit", "install") == []
+            and targets(*stages.SUITES["core"]) == ["tests_lint", "tests_unit", "tests_sim", "tests_e2e"])
+
+
 def check_bare_path():
     """The PATH has the commands of a minimal Debian and the core suite, and none of the other suites."""
     with tempfile.TemporaryDirectory() as name:
@@ -213,7 +221,7 @@ def main():
                        ("unit x\n", False), ("unit -1\n", False)):
         report.expect(f"minimums {text!r}", check_expected(text, good))
     for function in (check_minimum_count, check_reasons, check_ports, check_build_times, check_united_sources,
-                     check_unknown_stage, check_bare_path, check_suites):
+                     check_unknown_stage, check_bare_path, check_suites, check_built_targets):
         report.expect(function.__name__, function(), f"expected: {function.__doc__}")
     return report.finish()
 

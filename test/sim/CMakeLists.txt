@@ -18,7 +18,7 @@ if(NOT ORBITMQ_COMMIT)
 endif()
 
 orbitmq_program(NAME orbitmq_sim_run
-  SRCS
+  COLD_SRCS
     admin_load.cc
     cluster.cc
     failover_load.cc

@@ -191,7 +191,7 @@ std::map<std::string, LiteBatch> LiteConsumers::Decode(const proto::Command& rep
     const auto number = record.ok() ? ReadBody(cluster_.world().history.seed, record->body) : std::nullopt;
     const auto position = number ? proto::LitePositionOf(*record) : std::nullopt;
     const auto sent = position ? messages_.find(std::string(position->lite_topic)) : messages_.end();
-    if (sent == messages_.end() || !sent->second.contains(*number)) {
+    if (!number || !position || sent == messages_.end() || !sent->second.contains(*number)) {
       checker_.Report("lite-content", common.client, "received a message that was never sent");
       break;
     }
