@@ -29,7 +29,7 @@ from harness.certificates import make_certificates
 from pods import Pod, contents
 
 HERE = pathlib.Path(__file__).resolve().parent
-GLIBC = ("libc.so.6", "libm.so.6", "libpthread.so.0")
+GLIBC = ("libc.so.6", "libm.so.6", "libpthread.so.0", "libresolv.so.2")
 
 
 class Fixture:
