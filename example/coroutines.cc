@@ -39,7 +39,7 @@ Task Welcome(orbitmq::TransactionProducer& producer, orbitmq::SimpleConsumer& co
 int main(int argc, char** argv) {
   const orbitmq::ClientOptions client{.namesrv_addr = argc > 1 ? argv[1] : "127.0.0.1:9876"};
   // A real checker would look for the transaction in the database.
-  const auto checker = [](const orbitmq::ReceivedMessage&) { return orbitmq::TransactionState::kRollback; };
+  const auto checker = [](const orbitmq::ReceivedMessage&) { return orbitmq::TransactionState::kUnknown; };
   auto producer =
       orbitmq::TransactionProducer::Start({.client = client, .group = "notifiers"}, checker).value();
   auto consumer = orbitmq::SimpleConsumer::Start(

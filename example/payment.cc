@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <cstdio>
 #include <semaphore>
 #include <string>
@@ -25,15 +26,14 @@ int Run(sqlite3* database, const char* sql, const std::string& payment) {
 }
 
 orbitmq::TransactionProducer StartService(const std::string& namesrv_addr, sqlite3* database) {
-  orbitmq::ProducerOptions options;
-  options.client.namesrv_addr = namesrv_addr;
-  options.group = "payments";
+  const orbitmq::ProducerOptions options{.client = {.namesrv_addr = namesrv_addr}, .group = "payments"};
   // The broker calls the checker for unresolved transactions. The database is the source of truth.
   const auto checker = [database](const orbitmq::ReceivedMessage& message) {
-    const std::string payment(message.keys());
-    const int found = Run(database, "SELECT id FROM payments WHERE id = ?", payment);
+    // Another process may still be booking the payment. Ten minutes exceed the database's timeouts.
+    const bool over = std::chrono::system_clock::now() - message.born_time() > std::chrono::minutes(10);
+    const int found = Run(database, "SELECT id FROM payments WHERE id = ?", std::string(message.keys()));
     if (found == SQLITE_ROW) return State::kCommit;
-    return found == SQLITE_DONE ? State::kRollback : State::kUnknown;  // For example, database locked.
+    return found == SQLITE_DONE && over ? State::kRollback : State::kUnknown;
   };
   return orbitmq::TransactionProducer::Start(options, checker).value();
 }

@@ -131,11 +131,14 @@ Completion<SendResult> TransactionCore::Open(Completion<SendResult> done) {
   // Capture weakly: this object owns the sender, which owns the completion.
   return [weak = weak_from_this(), done = std::move(done)](Result<SendResult> half) mutable {
     const auto self = weak.lock();
-    if (!self || (half.ok() && half->status == SendStatus::kOk)) return done(std::move(half));
+    if (!self) return done(std::move(half));
     if (!half.ok()) {
       self->DecrementOpenCount();
       return done(std::move(half));
     }
+    DCHECK_ON(self->runtime_->loop());
+    self->running_.insert(half->message_id);
+    if (half->status == SendStatus::kOk) return done(std::move(half));
     // As in the Java client, do not run the local transaction if a broker crash could lose the half message.
     Status reason =
         Status(StatusCode::kUnavailable,
@@ -157,6 +160,18 @@ void TransactionCore::DecrementOpenCount() {
   });
 }
 
+void TransactionCore::StopRunning(const std::string& message_id) {
+  DCHECK_ON(runtime_->loop());
+  if (const auto found = running_.find(message_id); found != running_.end()) running_.erase(found);
+}
+
+void TransactionCore::Abandon(const SendResult& half) {
+  runtime_->loop().Post([weak = weak_from_this(), id = half.message_id] {
+    if (const auto self = weak.lock()) self->StopRunning(id);
+  });
+  DecrementOpenCount();
+}
+
 void TransactionCore::End(const SendResult& half, TransactionState state, std::string reason,
                           Completion<Done> done) {
   runtime_->loop().Post(
@@ -167,7 +182,7 @@ void TransactionCore::End(const SendResult& half, TransactionState state, std::s
 
 void TransactionCore::EndOnLoop(const SendResult& half, TransactionState state, std::string reason,
                                 Completion<Done> done) {
-  DCHECK_ON(runtime_->loop());
+  StopRunning(half.message_id);
   Completion<Done> ended = [weak = weak_from_this(), done = std::move(done)](Result<Done> result) mutable {
     if (const auto self = weak.lock()) self->DecrementOpenCount();
     done(std::move(result));
@@ -215,6 +230,9 @@ void TransactionCore::OnTransactionCheck(const BrokerRequest& request) {
   // Apache's broker re-appends the half message before each check, and only the newest copy can be resolved.
   check->second = {request.from, *std::move(header)};
   if (!first) return;
+  // The checker would find no trace of unfinished work, and might take that for a rollback.
+  if (running_.contains(key.second))
+    return RespondToCheck(key, TransactionState::kUnknown, "the local transaction is still running");
   if (pending_checks_.size() > kPendingChecksMax) {
     pending_checks_.erase(check);
     return reject(StrCat(kPendingChecksMax, " checks are already pending"));

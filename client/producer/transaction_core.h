@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -19,8 +20,9 @@ namespace orbitmq::client {
 // checker. The asynchronous methods never block, so the simulator can use them.
 //
 // Threads: public methods are thread-safe; everything else is owned by the loop.
-// Invariants: (1) every transaction is counted as open from Begin until End or DecrementOpenCount; (2) a
-// transaction check gets at most one response, which goes to the broker that sent the check.
+// Invariants: (1) every transaction is counted as open from Begin until End or Abandon; (2) a transaction
+// check gets at most one response, which goes to the broker that sent the check; (3) a check does not reach
+// the checker while its transaction is running in this producer.
 class TransactionCore final : public std::enable_shared_from_this<TransactionCore> {
  public:
   static Result<std::shared_ptr<TransactionCore>> Start(const std::shared_ptr<ClientRuntime>& runtime,
@@ -36,8 +38,8 @@ class TransactionCore final : public std::enable_shared_from_this<TransactionCor
   // Ends the transaction of a half message. `reason` explains a kUnknown state in the broker's log. Calls
   // `done` on the loop.
   void End(const SendResult& half, TransactionState state, std::string reason, Completion<Done> done);
-  // Stops counting a transaction as open. Called when the application drops one without ending it.
-  void DecrementOpenCount();
+  // Leaves a transaction to the checker. Called when the application drops one without ending it.
+  void Abandon(const SendResult& half);
 
   // See PushConsumerCore.
   void Shutdown(Duration drain, Completion<Done> done);
@@ -64,6 +66,8 @@ class TransactionCore final : public std::enable_shared_from_this<TransactionCor
   // Counts a transaction as open, and returns the completion for its half message. After Shutdown, fails
   // `done` and returns an empty completion.
   Completion<SendResult> Open(Completion<SendResult> done);
+  void DecrementOpenCount();
+  void StopRunning(const std::string& message_id);
   void EndOnLoop(const SendResult& half, TransactionState state, std::string reason, Completion<Done> done);
   void OnTransactionCheck(const BrokerRequest& request);
   void OnChecked(const ConsumeTask& task);
@@ -83,6 +87,8 @@ class TransactionCore final : public std::enable_shared_from_this<TransactionCor
   std::atomic<size_t> open_count_{0};
 
   // Owned by the loop.
+  // The message ids of the transactions that the application has begun, and has not ended or abandoned.
+  std::unordered_multiset<std::string> running_;
   std::map<CheckKey, PendingCheck> pending_checks_;  // Checks waiting for the checker.
   size_t responses_in_flight_ = 0;
   // kWithdrawn: the shutdown has timed out and the producer has left its group, but a checker is still

@@ -18,7 +18,7 @@ struct client::TransactionRep {
   TransactionRep(const TransactionRep&) = delete;
   TransactionRep& operator=(const TransactionRep&) = delete;
   ~TransactionRep() {
-    if (!context->inherited() && !ended) core->DecrementOpenCount();
+    if (!context->inherited() && !ended) core->Abandon(half);
     if (!context->inherited() && !ProcessIsExiting()) return;
     LeakObject(std::move(core));
     LeakObject(std::move(context));

@@ -37,6 +37,13 @@ class RealClientTest : public testing::Test {
     options.group = "t";
     return TransactionProducer::Start(options, std::move(checker), transaction_options).value();
   }
+  // Sends a check for a transaction that another process has left open.
+  void SendCheckTo(TransactionProducer& producer) {
+    EXPECT_TRUE(producer.Begin(NewMessage("connects")).value().Rollback().ok());
+    const MessageQueue queue{"Orphans", "a", 0};
+    fake_->Store(queue, "x", "PGROUP\x01t\x02UNIQ_KEY\x01orphan\x02");
+    fake_->SendTransactionCheck(queue, 0);
+  }
   PushConsumerOptions ConsumerOptions() const {
     PushConsumerOptions options;
     options.client.namesrv_addr = fake_->address().ToString();

@@ -38,10 +38,11 @@ using LocalTransaction = Function<TransactionState(const SendResult& half)>;
 // Handles a transaction check. A broker sends one when it does not know the outcome of a transaction, because
 // the producer crashed or its commit or rollback was lost.
 //
-// The message may come from another process in the group, so the checker must decide from durable state, such
-// as a database row. Return kRollback if the local transaction never started, and kUnknown if it may still be
-// running. The checker must be free of side effects: brokers may check a transaction repeatedly, even after
-// it has ended.
+// The producer does not call the checker for a transaction that is still running in it, and reports kUnknown
+// instead. The message may come from another process in the group, however, so the checker must decide from
+// durable state, such as a database row. A missing row does not prove a rollback: return kUnknown until the
+// message is older than a local transaction can get. The checker must be free of side effects: brokers may
+// check a transaction repeatedly, even after it has ended.
 //
 // Threads: runs on the producer's threads, with up to TransactionOptions::check_threads concurrent calls. It
 // may block and may call any SDK method. If it throws, the SDK logs the exception and reports kUnknown.

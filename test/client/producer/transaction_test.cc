@@ -190,6 +190,26 @@ TEST_F(TransactionTest, Check_TransactionOfAnotherProcess_RespondsToCheckingBrok
   EXPECT_TRUE(a_->fake.end_requests().empty());
 }
 
+TEST_F(TransactionTest, Check_TransactionStillRunning_RespondsUnknownWithoutTheChecker) {
+  int checks = 0;
+  Start([&](const ReceivedMessage&) {
+    ++checks;
+    return TransactionState::kRollback;
+  });
+  const auto half = Begin(NewMessage("x"));
+  ASSERT_TRUE(half.ok());
+  const auto check = [&] {
+    a_->fake.SendTransactionCheck(half->queue, half->queue_offset);
+    Run(seconds(1));
+    return a_->fake.end_requests().back().commit_or_rollback;
+  };
+  EXPECT_EQ(check(), 0);
+  EXPECT_EQ(check(), 0);
+  EXPECT_EQ(checks, 0);
+  EXPECT_TRUE(End(*half, TransactionState::kUnknown).ok());
+  EXPECT_EQ(check(), kRolledBack) << "the work is over, so the checker decides";
+}
+
 // A producer that restarts after a crash may not send anything for a long time.
 TEST_F(TransactionTest, Start_NothingSent_StillReceivesChecks) {
   ns_->fake.SetRoute(std::string(names::kTransHalfTopic), {&a_->fake, &b_->fake}, 1);
@@ -209,6 +229,7 @@ TEST_F(TransactionTest, Check_CheckerThrows_RespondsUnknownWithExceptionText) {
   Start([](const ReceivedMessage&) -> TransactionState { throw std::runtime_error("no database"); });
   const auto half = Begin(NewMessage("x"));
   ASSERT_TRUE(half.ok());
+  transactions_->Abandon(*half);
   std::string remark;
   a_->fake.Override(RequestCode::kEndTransaction,
                     [&](const proto::CommandView& request) -> std::optional<net::Response> {
@@ -280,12 +301,13 @@ TEST_F(TransactionTest, Shutdown_TransactionOpen_WaitsForItToEnd) {
 
 TEST_F(TransactionTest, Shutdown_TransactionAbandoned_DoesNotWait) {
   Start();
-  ASSERT_TRUE(Begin(NewMessage("x")).ok());
+  const auto half = Begin(NewMessage("x"));
+  ASSERT_TRUE(half.ok());
   std::optional<Status> outcome;
   transactions_->Shutdown(seconds(10), [&](Result<Done> result) { outcome = result.status(); });
   Run(seconds(1));
   EXPECT_FALSE(outcome.has_value());
-  transactions_->DecrementOpenCount();
+  transactions_->Abandon(*half);
   ASSERT_TRUE(RunUntil(seconds(1), [&] { return outcome.has_value(); }));
   EXPECT_TRUE(outcome->ok()) << outcome->ToString();
 }

@@ -128,10 +128,7 @@ TEST_F(TransactionThreadsTest, Destructor_CheckerRunning_WaitsForIt) {
         return TransactionState::kCommit;
       },
       options);
-  {
-    const Transaction unresolved = producer->Begin(NewMessage("x")).value();
-    fake_->SendTransactionCheck(unresolved.half().queue, unresolved.half().queue_offset);
-  }
+  SendCheckTo(*producer);
   ASSERT_TRUE(entered.WaitFor(1));
   // The producer unregisters after the drain times out. From then on only the checker blocks the destructor.
   fake_->Override(RequestCode::kUnregisterClient,
@@ -155,10 +152,7 @@ TEST_F(TransactionThreadsTest, Destructor_AfterAShutdownThatTimedOut_DoesNotWait
       returned->Add();
       return TransactionState::kCommit;
     });
-    {
-      const Transaction unresolved = producer.Begin(NewMessage("x")).value();
-      fake_->SendTransactionCheck(unresolved.half().queue, unresolved.half().queue_offset);
-    }
+    SendCheckTo(producer);
     ASSERT_TRUE(entered->WaitFor(1));
     EXPECT_EQ(producer.Shutdown(Millis(50)).code(), StatusCode::kTimeout);
   }
@@ -176,7 +170,7 @@ TEST_F(TransactionThreadsTest, Commit_AfterShutdownWhileTheCheckerRuns_IsRejecte
     return TransactionState::kUnknown;
   });
   Transaction open = producer.Begin(NewMessage("x")).value();
-  fake_->SendTransactionCheck(open.half().queue, open.half().queue_offset);
+  SendCheckTo(producer);
   ASSERT_TRUE(entered->WaitFor(1));
   EXPECT_EQ(producer.Shutdown(Millis(0)).code(), StatusCode::kTimeout);
   EXPECT_EQ(open.Commit().code(), StatusCode::kFailedPrecondition);
@@ -191,10 +185,7 @@ TEST_F(TransactionThreadsTest, Shutdown_InsideTheChecker_DoesNotWaitForItself) {
     done.Add();
     return TransactionState::kUnknown;
   });
-  {
-    const Transaction unresolved = producer->Begin(NewMessage("x")).value();
-    fake_->SendTransactionCheck(unresolved.half().queue, unresolved.half().queue_offset);
-  }
+  SendCheckTo(*producer);
   ASSERT_TRUE(done.WaitFor(1));
   EXPECT_EQ(producer->Begin(NewMessage("x")).status().code(), StatusCode::kFailedPrecondition);
 }

@@ -52,8 +52,7 @@ TEST_F(CallbackThreadsTest, SignalMask_OfStartingThread_AppliesToAllApplicationC
   producer->SendAsync(NewMessage("x"), {}, [&](const Result<SendResult>&) { check(); });
   ASSERT_TRUE(checked.WaitFor(2));
   consumer.reset();
-  const SendResult half = transactions->Begin(NewMessage("x")).value().half();
-  fake_->SendTransactionCheck(half.queue, half.queue_offset);
+  SendCheckTo(*transactions);
   EXPECT_TRUE(checked.WaitFor(3));
 }
 
@@ -128,8 +127,7 @@ TEST_F(CallbackThreadsTest, Shutdown_CheckerOutlastsIt_ResultIsStillReported) {
     EXPECT_TRUE(released.WaitFor(1));
     return TransactionState::kCommit;
   });
-  const SendResult half = producer.Begin(NewMessage("x")).value().half();
-  fake_->SendTransactionCheck(half.queue, half.queue_offset);
+  SendCheckTo(producer);
   ASSERT_TRUE(entered.WaitFor(1));
   EventCount ended;
   fake_->Override(proto::RequestCode::kEndTransaction, [&ended](const proto::CommandView&) {

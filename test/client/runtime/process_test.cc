@@ -235,7 +235,7 @@ TEST_F(ProcessTest, Threads_OfTransactions_ExitWithLastHandle) {
       return TransactionState::kCommit;
     });
     left = producer.Begin(NewMessage("x")).value();
-    fake_->SendTransactionCheck(left->half().queue, left->half().queue_offset);
+    SendCheckTo(producer);
     ASSERT_TRUE(checked.WaitFor(1));
     EXPECT_EQ(producer.Shutdown(Millis(0)).code(), StatusCode::kTimeout);
   }
@@ -434,7 +434,7 @@ TEST_F(ProcessTest, Exit_CheckerHangs_ProcessExits) {
         },
         options);
     static Transaction transaction = producer.Begin(NewMessage("x")).value();
-    fake_->SendTransactionCheck(transaction.half().queue, transaction.half().queue_offset);
+    SendCheckTo(producer);
     if (entered.WaitFor(1)) std::exit(7);
   };
   EXPECT_EXIT(run(), testing::ExitedWithCode(7), "");

@@ -86,6 +86,9 @@ TEST_F(ShutdownWaitTest, Destructor_ApplicationHangs_LogsRepeatedly) {
   BlockingWait<SendResult> stored;
   transactions->Begin(NewMessage("x"), {}, stored.done());
   const SendResult half = stored.Wait().value();
+  BlockingWait<Done> ended;
+  transactions->End(half, TransactionState::kUnknown, {}, ended.done());
+  EXPECT_TRUE(ended.Wait().ok());
   fake_->SendTransactionCheck(half.queue, half.queue_offset);
   shut_down_and_join(transactions, checker);
   loop->Stop();
