@@ -144,11 +144,12 @@ void AddTransactions(BrokerRows& rows) {
                                                      "check if it is still unresolved, in milliseconds."),
                MillisOption<&B::transaction_check_interval>(
                    "transactionCheckInterval", {1, 86'400'000}, Reload::kYes,
-                   "Interval between checks of the same transaction, in milliseconds."),
+                   "Interval between checks of the same transaction, in milliseconds. Without "
+                   "transactionCheckMax, it doubles with each check after the 15th, up to 10 minutes."),
                IntOption<&B::transaction_check_max>(
-                   "transactionCheckMax", {1, 1'000'000}, Reload::kYes,
-                   "Maximum number of checks per transaction. After that the broker abandons the transaction "
-                   "and moves its message to TRANS_CHECK_MAX_TIME_TOPIC.")});
+                   "transactionCheckMax", {0, 1'000'000}, Reload::kYes,
+                   "Maximum number of checks per transaction, or 0 for no limit. After that the broker "
+                   "discards the transaction and moves its message to TRANS_CHECK_MAX_TIME_TOPIC.")});
 }
 
 void AddClients(BrokerRows& rows) {

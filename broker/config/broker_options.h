@@ -132,7 +132,7 @@ struct BrokerOptions {
   bool reject_transaction_message = false;
   Millis transaction_timeout{6000};
   Millis transaction_check_interval{30'000};
-  int32_t transaction_check_max = 15;
+  int32_t transaction_check_max = 0;  // No limit.
   bool timer_wheel_enable = true;
   int32_t timer_max_delay_sec = kTimerMaxDelaySecDefault;
   int32_t timer_burst_per_second = 0;

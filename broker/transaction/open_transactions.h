@@ -60,6 +60,9 @@ struct TransactionContext {
   MonoTime next_check_at{};  // The earliest time for the next check to this group.
 };
 
+// Apache's default for transactionCheckMax.
+inline constexpr int32_t kUsualCheckCount = 15;
+
 // The outcome of the last transaction check.
 enum class CheckOutcome : uint8_t {
   kNone,        // No check was sent, or no response has arrived.

@@ -14,6 +14,7 @@ constexpr Duration kCheckRetryDelay = std::chrono::seconds(1);
 // Spaces out the checks to a group, because thousands may become due together after an outage.
 constexpr Duration kCheckSpacing = std::chrono::milliseconds(1);
 constexpr Duration kProducerPollInterval = std::chrono::seconds(2);
+constexpr Duration kBackedOffInterval = std::chrono::minutes(10);
 constexpr int kChecksPerStep = 256;
 constexpr size_t kProbesPerCheck = 16;
 
@@ -34,6 +35,15 @@ net::Peer& ProducerToCheck(const std::vector<ClientEntry>& producers, const Host
     if (closeness(producers[other]) > closeness(producers[first])) first = other;
   }
   return *producers[(first + static_cast<size_t>(std::max(0, half.check_count))) % count].peer;
+}
+
+// Checks that never end back off. Limited ones keep their pace, because it determines the transaction's life.
+Duration CheckInterval(const BrokerOptions& options, int32_t check_count) {
+  Duration interval = options.transaction_check_interval;
+  if (options.transaction_check_max > 0) return interval;
+  for (int32_t check = kUsualCheckCount; check < check_count && interval < kBackedOffInterval; ++check)
+    interval = std::min(2 * interval, kBackedOffInterval);
+  return interval;
 }
 
 }  // namespace
@@ -111,7 +121,7 @@ void TransactionChecker::Process(OpenTransaction& half, MonoTime now) {
   half.maybe_committed = false;
   if (producers.empty()) return Process(half, now);  // Reschedules it until a producer connects.
   SendChecks(message->view, half, producers);
-  open_.Schedule(half, now + options->transaction_check_interval);
+  open_.Schedule(half, now + CheckInterval(*options, half.check_count));
 }
 
 // A master whose log is not being written and replicated cannot accept an outcome, so its checks do not

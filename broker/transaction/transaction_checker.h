@@ -11,7 +11,7 @@
 
 namespace orbitmq::broker {
 
-// Sends transaction checks to producers, and discards transactions that no producer resolves. It also retries
+// Sends transaction checks to producers, and discards transactions at the limits that apply. It also retries
 // commits whose copy could not be stored.
 //
 // Threads: the service's executor.

@@ -17,8 +17,8 @@ namespace orbitmq::broker {
 struct ApacheTransactionProgress {
   std::optional<int64_t> half;  // Committed offsets of the group CID_RMQ_SYS_TRANS.
   std::optional<int64_t> op;
-  int32_t check_max = 15;  // transactionCheckMax.
-  WallTime oldest{};       // Apache discards half messages stored before this time.
+  int32_t check_max = kUsualCheckCount;  // transactionCheckMax.
+  WallTime oldest{};                     // Apache discards half messages stored before this time.
 };
 
 // Recovers the open transactions and their check counts from the log. It reads the op messages from the last

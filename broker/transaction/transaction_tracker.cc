@@ -27,6 +27,10 @@ void MaybeReply(std::optional<net::ServerRequest>& request, int32_t code, std::s
   if (request) net::ReplyError(*request, code, std::move(remark));
 }
 
+int32_t CheckMaxOrUsual(const BrokerOptions& options) {
+  return options.transaction_check_max > 0 ? options.transaction_check_max : kUsualCheckCount;
+}
+
 }  // namespace
 
 TransactionTracker::TransactionTracker(const MasterService::Dependencies& deps,
@@ -54,7 +58,7 @@ Status TransactionTracker::Recover(const std::atomic<bool>& keep_running, OpenTr
   const ApacheTransactionProgress apache{
       .half = known(names::kTransHalfTopic),
       .op = known(names::kTransOpHalfTopic),
-      .check_max = options->transaction_check_max,
+      .check_max = CheckMaxOrUsual(*options),
       .oldest = deps_.env.clock().Wall() - std::chrono::hours(options->file_reserved_time)};
   return RecoverTransactions(*store_, apache, keep_running, open);
 }
@@ -324,11 +328,12 @@ void TransactionTracker::Remove(OpenTransaction& half, TransactionMetrics::End h
 bool TransactionTracker::ShouldDiscard(const OpenTransaction& half) const {
   // Long enough to restart a producer that has crashed overnight.
   constexpr Duration kUnansweredAgeMax = std::chrono::hours(12);
-  const int32_t checks_max = deps_.options.Get()->transaction_check_max;
-  const bool unanswered =
-      half.probe_count >= checks_max && deps_.env.clock().Wall() - half.stored >= kUnansweredAgeMax;
-  return half.check_count >= checks_max || unanswered || (half.segment_expiring && !half.holds_segment) ||
-         half.released;
+  const auto options = deps_.options.Get();
+  const bool exhausted =
+      options->transaction_check_max > 0 && half.check_count >= options->transaction_check_max;
+  const bool unanswered = half.probe_count >= CheckMaxOrUsual(*options) &&
+                          deps_.env.clock().Wall() - half.stored >= kUnansweredAgeMax;
+  return exhausted || unanswered || (half.segment_expiring && !half.holds_segment) || half.released;
 }
 
 void TransactionTracker::DiscardAllOf(const std::string& user) {
@@ -417,9 +422,8 @@ bool TransactionTracker::Move(OpenTransaction& half) {
   return true;
 }
 
-// With tiered storage, a segment may leave the disk within seconds, which must not cost a message. So its
-// transactions are copied forward, until they would have expired without an archive. Otherwise, they are
-// moved to TRANS_CHECK_MAX_TIME_TOPIC.
+// Copies the segment's open transactions forward. They move to TRANS_CHECK_MAX_TIME_TOPIC only if that is
+// impossible, or if forced cleaning cannot wait for it.
 SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, const MasterTerm& term) {
   if (!HasMessageBelow(*store_, {std::string(names::kTransHalfTopic), 0}, 0, file.end))
     return SegmentUse::kUnused;
@@ -441,14 +445,13 @@ SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, 
   move_credit_bytes_ = std::min(move_credit_bytes_ + growth / 2, file.end - file.begin);
   const bool may_wait = !options->clean_file_forcibly_enable ||
                         100 * store_->stats().disk_limited_ratio <= options->disk_space_clean_forcibly_ratio;
-  const bool keeps = !options->tiered_store_url.empty() && (may_wait || move_credit_bytes_ > 0);
-  const WallTime cutoff = deps_.env.clock().Wall() - std::chrono::hours(options->file_reserved_time);
+  const bool keeps = may_wait || move_credit_bytes_ > 0;
   for (const auto& [offset, open] : open_.all()) {
     if (open.log_offset >= file.end) break;
     if ((open.segment_expiring && !open.holds_segment) || moving_.contains(offset)) continue;
     OpenTransaction& half = *open_.Find(offset);
     half.segment_expiring = true;
-    half.holds_segment = keeps && half.stored > cutoff && !half.released;
+    half.holds_segment = keeps && !half.released;
     if (half.holds_segment && !acting_master_ && !half.committed && half.due != kNever)
       half.holds_segment = Move(half);
     if (!half.holds_segment && half.due != kNever) open_.Schedule(half, MonoTime{});

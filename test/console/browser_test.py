@@ -26,7 +26,7 @@ from browser import Browser, eventually, fetch_axe
 from harness import Sandbox, isolate, lite, run_in_order, wire
 from harness.cluster import Group
 
-SETTINGS = ("traceTopicEnable=true", "transactionCheckMax=100000", *lite.SETTINGS.split(","))
+SETTINGS = ("traceTopicEnable=true", *lite.SETTINGS.split(","))
 ATTACK = "<img src=x onerror=window.hacked=1><script>window.hacked=1</script>"
 HEART_BEAT = 34
 ESSENTIAL_PAGES = ("topics", "messages", "groups", "group", "dead-letters", "brokers", "search")

@@ -104,7 +104,6 @@ class Year:
         for tenant in (self.app, self.guest) if busy else (self.app,):
             tenant.work(self.step_count, step)
         if step == 0:
-            self.app.abandon_transaction()
             self.app.open_slow_transaction()
         if busy:
             self.send_bulk(PEAK_MIB_PER_DAY if step < PEAK_DAYS else BUSY_MIB_PER_STEP)

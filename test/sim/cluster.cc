@@ -23,7 +23,7 @@ broker::BrokerOptions BrokerOptionsFor(size_t number, const std::string& ip, con
   options.flush_delay_offset_interval = milliseconds(2000);
   options.transaction_timeout = milliseconds(1500);
   options.transaction_check_interval = milliseconds(2500);
-  options.transaction_check_max = 1'000'000;
+  options.transaction_check_max = 1'000'000;  // Keeps the checks from backing off.
   options.timer_roll_window_slot = 4;
   options.message_delay_level = "1s 2s 2s 3s 4s 5s 6s 7s 8s 9s 10s";
   return options;

@@ -128,7 +128,7 @@ class FailoverRun final {
         options.broker_ip2 = spec.name;
         options.grpc_server_port = broker::kStandardGrpcPort;
         options.transaction_timeout = options.transaction_check_interval = seconds(2);
-        options.transaction_check_max = 1000;  // Otherwise a long fault would discard transactions.
+        options.transaction_check_max = 1000;  // Keeps the checks from backing off.
       }
       if (!sync_flush_) options.flush_disk_type = store::FlushMode::kAsync;
       brokers_.push_back(std::make_unique<BrokerNode>(world_, spec, options, [](BrokerNode&, bool) {}));

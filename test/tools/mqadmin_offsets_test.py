@@ -93,10 +93,13 @@ def transactions_are_listed_and_resolved_manually(fixture):
 def discarded_transaction_is_reported_and_resumed(fixture):
     topic = fixture.topic("Forgotten")
     option = ("updateBrokerConfig", "-b", fixture.broker, "-k", "transactionTimeOut", "-v")
+    check_max = ("updateBrokerConfig", "-b", fixture.broker, "-k", "transactionCheckMax", "-v")
+    fixture.run(*check_max, 15)
     fixture.run(*option, 1)
     open_transactions(fixture, topic, "offline", ["lost"], TRANSACTION_CHECK_TIMES=15)
     fixture.until(lambda: "resolved them: 1" in fixture.call("doctor").stdout)
     fixture.run(*option, 6000)
+    fixture.run(*check_max, 0)
     discarded = ("printMsg", "-t", "TRANS_CHECK_MAX_TIME_TOPIC")
     fixture.until(lambda: "MSGID: lost" in fixture.call(*discarded).stdout)
     commit = ("endTransaction", "-b", fixture.broker, "-i", "lost", "-m", "commit", "--yes")

@@ -108,7 +108,7 @@ class ServicesScenario final : public ModelCluster<RoleChangeTest> {
   void AdjustOptions(BrokerOptions& options) const override {
     options.transaction_timeout = seconds(2);
     options.transaction_check_interval = seconds(5);
-    options.transaction_check_max = 1'000'000;
+    options.transaction_check_max = 1'000'000;  // Keeps the checks from backing off.
     options.message_delay_level = "1s 2s 5s 10s";
     options.timer_roll_window_slot = window_slots_;
     options.mapped_file_size_timer_log = 4096;

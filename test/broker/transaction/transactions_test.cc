@@ -145,7 +145,9 @@ TEST_F(TransactionsTest, TooManyChecks_IsDiscardedAndCanBeResumed) {
 }
 
 TEST_F(TransactionsTest, Resume_CommittedOrTopicDeleted_IsRejected) {
-  Start();
+  BrokerOptions options = Options();
+  options.transaction_check_max = 15;
+  Start(options);
   SendHalf("a", "TRANSACTION_CHECK_TIMES\00115\002");
   SendHalf("b", "TRANSACTION_CHECK_TIMES\00115\002");
   Run(seconds(7));
@@ -274,7 +276,9 @@ TEST_F(TransactionsTest, CrashRightAfterTheCommit_NoCheckAndNoDuplicate) {
 
 // After a timeout, a producer sends the message again and knows only the second half message.
 TEST_F(TransactionsTest, SentTwice_IsDiscardedOnceAndALateCommitStillSucceeds) {
-  Start();
+  BrokerOptions options = Options();
+  options.transaction_check_max = 1;
+  Start(options);
   const std::string checks_exhausted = "TRANSACTION_CHECK_TIMES\00199\002";
   const HalfMessage half = SendHalf("a", checks_exhausted);
   SendHalf("a", checks_exhausted);
@@ -282,8 +286,6 @@ TEST_F(TransactionsTest, SentTwice_IsDiscardedOnceAndALateCommitStillSucceeds) {
   SendHalf("b");
   Stop();
   Run(seconds(10));
-  BrokerOptions options = Options();
-  options.transaction_check_max = 1;
   Start(options);
   RegisterProducer(*caller_);
   RunWithHeartbeats(*caller_, seconds(35));
@@ -409,20 +411,6 @@ TEST_F(TransactionsTest, ManyOverdueTransactions_OneProducerReceivesEveryCheck) 
   const auto checks = RegisterProducer(*producer);
   Run(seconds(31));
   EXPECT_EQ(checks->size(), 500u);
-}
-
-TEST_F(TransactionsTest, SegmentExpires_ItsOpenTransactionsAreDiscardedFirst) {
-  BrokerOptions options = Options();
-  options.file_reserved_time = 1;
-  options.written.emplace("fileReservedTime");
-  Start(options);
-  SendHalf("a");
-  const std::string large(900 * 1024, 'x');
-  for (int i = 0; i < 30; ++i)
-    ASSERT_EQ(Send({.topic = "Filler", .body = large}).code, ResponseCode::kSuccess);
-  Run(hours(30));
-  EXPECT_EQ(ListOpenTransactions().count, 0);
-  EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{"a"});
 }
 
 TEST_F(TransactionsTest, HalfMessageIsCorrupt_StaysOpenAndDoesNotBlockOthers) {

@@ -87,10 +87,11 @@ TEST_F(ArchiveTransactionsTest, Copies_KeepTheAgeAcrossARestart) {
   Stop();
   Start(options_);
   Run(seconds(1));
-  EXPECT_EQ(ListOpenTransactions().count, 1);
   broker_host_.skew += hours(2);
   EvictLog();
-  EXPECT_EQ(Discarded(), Texts{"a"});
+  const auto open = ListOpenTransactions();
+  ASSERT_EQ(open.count, 1) << "also beyond fileReservedTime";
+  EXPECT_GE(Millis(open.transactions[0].age_ms), hours(73));
 }
 
 TEST_F(ArchiveTransactionsTest, LateDuplicateOfACommittedHalf_IsNotCopiedBeyondItsCommit) {

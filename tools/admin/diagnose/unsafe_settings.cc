@@ -48,6 +48,7 @@ constexpr UnsafeSetting kUnsafeSettings[] = {
      {},
      Severity::kHint},
     {"retentionBytes", "", "deletes unread messages beyond that size", "retentionBytes=0", Severity::kHint},
+    {"transactionCheckMax", "", "discards transactions that may have committed", "transactionCheckMax=0"},
     {"allowAnonymous", "true", "gives full access to anyone who can connect", "authenticationEnabled=true"},
     {"haPlainTextEnable", "true", "lets the log cross the network without TLS"},
     {kVerifiesServerKey, "false", "lets any server pose as a member of the cluster"},

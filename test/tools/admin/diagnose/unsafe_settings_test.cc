@@ -27,25 +27,28 @@ SettingLines UnsafeLinesOf(const std::map<std::string, std::string>& written) {
 }
 
 TEST(UnsafeSettings, FileThatApacheHasRewritten_HasEachOfItsUnsafeDefaultsNamed) {
-  EXPECT_EQ(UnsafeLinesOf({{"flushDiskType", "ASYNC_FLUSH"},
-                           {"brokerRole", "ASYNC_MASTER"},
-                           {"inSyncReplicas", "1"},
-                           {"minInSyncReplicas", "1"},
-                           {"enableAutoInSyncReplicas", "false"},
-                           {"allAckInSyncStateSet", "false"},
-                           {"cleanFileForciblyEnable", "TRUE "},
-                           {"diskSpaceCleanForciblyRatio", "85"},
-                           {"fileReservedTime", "72"},
-                           {"listenPort", "10911"}}),
-            (SettingLines{"flushDiskType=ASYNC_FLUSH", "brokerRole=ASYNC_MASTER", "inSyncReplicas=1",
-                          "minInSyncReplicas=1", "cleanFileForciblyEnable=TRUE",
-                          "diskSpaceCleanForciblyRatio=85", "fileReservedTime=72"}));
+  EXPECT_EQ(
+      UnsafeLinesOf({{"flushDiskType", "ASYNC_FLUSH"},
+                     {"brokerRole", "ASYNC_MASTER"},
+                     {"inSyncReplicas", "1"},
+                     {"minInSyncReplicas", "1"},
+                     {"enableAutoInSyncReplicas", "false"},
+                     {"allAckInSyncStateSet", "false"},
+                     {"cleanFileForciblyEnable", "TRUE "},
+                     {"diskSpaceCleanForciblyRatio", "85"},
+                     {"fileReservedTime", "72"},
+                     {"transactionCheckMax", "15"},
+                     {"listenPort", "10911"}}),
+      (SettingLines{"flushDiskType=ASYNC_FLUSH", "brokerRole=ASYNC_MASTER", "inSyncReplicas=1",
+                    "minInSyncReplicas=1", "cleanFileForciblyEnable=TRUE", "diskSpaceCleanForciblyRatio=85",
+                    "fileReservedTime=72", "transactionCheckMax=15"}));
 }
 
 TEST(UnsafeSettings, SafeValues_AndSettingsWithoutEffect_AreNotNamed) {
   EXPECT_EQ(UnsafeLinesOf({{"flushDiskType", "SYNC_FLUSH"},
                            {"minInSyncReplicas", "2"},
                            {"retentionBytes", "0"},
+                           {"transactionCheckMax", "0"},
                            {"cleanFileForciblyEnable", "false"},
                            {"diskSpaceCleanForciblyRatio", "85"}}),
             SettingLines{});

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+// Transactions that stay open for hours or days.
+#include <string>
+
+#include "common/message/names.h"
+#include "test/broker/transaction/transactions_fixture.h"
+
+namespace orbitmq::broker {
+namespace {
+
+using LongTransactionsTest = TransactionsTest;
+
+TEST_F(LongTransactionsTest, Unresolved_IsNeverDiscardedAndChecksBackOff) {
+  Start();
+  const auto checks = RegisterProducer(*caller_);
+  SendHalf("a");
+  RunWithHeartbeats(*caller_, seconds(480));
+  EXPECT_EQ(checks->size(), 16u);
+  RunWithHeartbeats(*caller_, hours(1));
+  Stop();
+  Start();
+  RunWithHeartbeats(*caller_, seconds(60));
+  checks->clear();
+  RunWithHeartbeats(*caller_, hours(1));
+  ASSERT_EQ(checks->size(), 6u) << "one in ten minutes, also after a restart";
+  EXPECT_EQ(caller_->Call(CheckResponse(checks->back(), kCommit)).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
+TEST_F(LongTransactionsTest, CheckMaxIsSet_ChecksKeepTheirPace) {
+  BrokerOptions options = Options();
+  options.transaction_check_max = 20;
+  Start(options);
+  const auto checks = RegisterProducer(*caller_);
+  SendHalf("a");
+  RunWithHeartbeats(*caller_, seconds(610));
+  EXPECT_EQ(checks->size(), 20u);
+  EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{"a"});
+}
+
+TEST_F(LongTransactionsTest, SegmentExpires_ItsOpenTransactionsAreCarriedForward) {
+  BrokerOptions options = Options();
+  options.file_reserved_time = 1;
+  options.written.emplace("fileReservedTime");
+  options.max_message_size = 32 << 10;
+  options.mapped_file_size_commit_log = 128 << 10;
+  Start(options);
+  const HalfMessage half = SendHalf("a");
+  for (int i = 0; i < 9; ++i) Send({.topic = "Filler", .body = std::string(16'000, 'x')});
+  Run(hours(2));
+  ASSERT_EQ(caller_->CallWithoutHeader(RequestCode::kDeleteExpiredCommitlog).code, ResponseCode::kSuccess);
+  Run(seconds(30));
+  EXPECT_FALSE(broker_env_->files().Exists("/data/commitlog/00000000000000000000"));
+  Crash();
+  Start(options);
+  const auto open = ListOpenTransactions();
+  ASSERT_EQ(open.count, 1);
+  EXPECT_GT(open.transactions[0].commit_log_offset, half.log_offset);
+  EXPECT_GE(Millis(open.transactions[0].age_ms), hours(2));
+  const auto checks = RegisterProducer(*caller_);
+  Run(seconds(5));
+  ASSERT_EQ(checks->size(), 1u);
+  EXPECT_EQ(caller_->Call(CheckResponse(checks->back(), kCommit)).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
+}  // namespace
+}  // namespace orbitmq::broker
