@@ -139,7 +139,8 @@ Async<pb::SendResultEntry> Submit(ClientSession& session, net::GrpcRequest& rpc,
 }  // namespace
 
 std::string EncodeTransactionId(const TransactionPosition& position) {
-  return StrCat(position.queue_offset, ':', position.log_offset, ':', position.broker_name);
+  return StrCat(position.from_check ? "0" : "", position.queue_offset, ':', position.log_offset, ':',
+                position.broker_name);
 }
 
 Result<TransactionPosition> ParseTransactionId(std::string_view id) {
@@ -149,7 +150,8 @@ Result<TransactionPosition> ParseTransactionId(std::string_view id) {
     const auto queue_offset = ParseInt<int64_t>(id.substr(0, first));
     const auto log_offset = ParseInt<int64_t>(id.substr(first + 1, second - first - 1));
     if (queue_offset >= 0 && log_offset >= 0)
-      return TransactionPosition{std::string(id.substr(second + 1)), *queue_offset, *log_offset};
+      return TransactionPosition{std::string(id.substr(second + 1)), *queue_offset, *log_offset,
+                                 first > 1 && id.front() == '0'};
   }
   return GrpcError(Code::kInvalidTransactionId, "\"", Printable(id),
                    "\" is not a transaction id of this cluster; the broker will send a transaction check");
@@ -220,7 +222,8 @@ Async<pb::StatusResponse> EndTransaction(ClientSession& session, net::GrpcReques
       .commit_log_offset = position->log_offset,
       .commit_or_rollback =
           static_cast<int32_t>(commit ? TransactionType::kCommit : TransactionType::kRollback),
-      .from_transaction_check = request.source == pb::TransactionSource::kSourceServerCheck,
+      .from_transaction_check =
+          position->from_check || request.source == pb::TransactionSource::kSourceServerCheck,
       .msg_id = request.message_id,
       .transaction_id = request.message_id};
   auto call = session.CallByName(request.topic.name, position->broker_name,

@@ -17,6 +17,7 @@ struct TransactionPosition {
   std::string broker_name{};
   int64_t queue_offset = 0;
   int64_t log_offset = 0;
+  bool from_check = false;  // The id came with a check. Some clients do not mark their response to one.
 };
 std::string EncodeTransactionId(const TransactionPosition& position);
 // Fails with INVALID_TRANSACTION_ID.

@@ -446,8 +446,10 @@ void Telemetry::SendTransactionCheck(const proto::Command& request) {
   const Bytes record = request.JoinedBody();
   Result<pb::Message> message = ClientMessageIn(record);
   if (!header.ok() || !message.ok()) return;
-  std::string id =
-      EncodeTransactionId({header->rpc.bname, header->tran_state_table_offset, header->commit_log_offset});
+  std::string id = EncodeTransactionId({.broker_name = header->rpc.bname,
+                                        .queue_offset = header->tran_state_table_offset,
+                                        .log_offset = header->commit_log_offset,
+                                        .from_check = true});
   const std::string topic = message->topic.name;
   if (Send({.recover_orphaned_transaction_command = {{*std::move(message), std::move(id)}}})) return;
   if (producer_topics_.contains(topic) && suspended_topics_.insert(topic).second)

@@ -93,6 +93,10 @@ OpMessageBody DecodeOpBody(std::string_view body) {
   return op_body;
 }
 
+std::string EncodeEndMark(EndMark mark, int64_t offset) {
+  return StrCat(mark == EndMark::kRevocable ? "R" : "F", offset);
+}
+
 std::string EncodeScanStart(const TransactionScanStart& scan_start) {
   return StrCat(scan_start.half, ",", scan_start.op);
 }
@@ -127,7 +131,7 @@ uint64_t TransactionKeyOf(std::string_view topic, std::string_view properties, u
 
 void OpenTransactions::Reset(const TransactionScanStart& scan_start) {
   *this = OpenTransactions();
-  half_next_ = scan_start.half;
+  half_next_ = trimmed_below_ = scan_start.half;
   op_next_ = scan_start.op;
 }
 
@@ -219,8 +223,9 @@ void OpenTransactions::RecordCheck(OpenTransaction& half) {
   checked_.push_back(half.offset);
 }
 
-void OpenTransactions::End(int64_t offset) {
+void OpenTransactions::End(int64_t offset, EndMark mark) {
   RemoveWithoutOp(offset);
+  if (mark != EndMark::kNone) marks_[offset] = {mark};
   ended_.emplace_hint(ended_.end(), offset);
 }
 
@@ -255,6 +260,30 @@ std::string OpenTransactions::TakeOpBody() {
   return EncodeOpBody(op_body);
 }
 
+std::string OpenTransactions::OpKeys() const {
+  std::string keys;
+  for (const int64_t offset : op_in_flight_->ended) {
+    if (const EndMark mark = RecentMark(offset); mark != EndMark::kNone)
+      StrAppend(keys, keys.empty() ? "" : " ", EncodeEndMark(mark, offset));
+  }
+  return keys;
+}
+
+void OpenTransactions::OnMarksStored(LogOffset op_end, LogOffset dispatched) {
+  std::erase_if(marks_, [dispatched](const auto& entry) {
+    return entry.second.op_end && *entry.second.op_end <= dispatched;
+  });
+  for (const int64_t offset : op_in_flight_->ended) {
+    const auto found = marks_.find(offset);
+    if (found != marks_.end() && !ended_.contains(offset)) found->second.op_end = op_end;
+  }
+}
+
+EndMark OpenTransactions::RecentMark(int64_t offset) const {
+  const auto found = marks_.find(offset);
+  return found == marks_.end() ? EndMark::kNone : found->second.mark;
+}
+
 void OpenTransactions::OnOpStored(int64_t op_offset) {
   const OpMessageBody op_body = *std::exchange(op_in_flight_, std::nullopt);
   AddOp(op_offset, op_body);
@@ -286,14 +315,16 @@ void OpenTransactions::AddOp(int64_t op_offset, const OpMessageBody& op_body) {
 }
 
 void OpenTransactions::TrimOpRanges() {
-  const int64_t half = scan_start().half;
-  while (!ops_.empty() && ops_.front().half_max < half) ops_.pop_front();
+  trimmed_below_ = scan_start().half;
+  while (!ops_.empty() && ops_.front().half_max < trimmed_below_) ops_.pop_front();
 }
 
 TransactionScanStart OpenTransactions::scan_start() const {
   TransactionScanStart scan_start{half_next_, op_next_};
   if (!open_.empty()) scan_start.half = std::min(scan_start.half, open_.begin()->first);
   if (!ended_.empty()) scan_start.half = std::min(scan_start.half, *ended_.begin());
+  // A revived transaction must not lower the start, or recovery would reopen those that ended after it.
+  scan_start.half = std::max(scan_start.half, trimmed_below_);
   for (const OpRange& ops : ops_) {
     if (ops.half_max < scan_start.half) continue;
     scan_start.op = std::min(scan_start.op, ops.first);

@@ -34,6 +34,16 @@ std::string EncodeOpBody(const OpMessageBody& op_body);
 // Ignores non-numeric elements, as Apache's broker does.
 OpMessageBody DecodeOpBody(std::string_view body);
 
+// What an op message says about an end beyond the offset, in a key that the key index finds. Format: the same
+// page.
+enum class EndMark : uint8_t {
+  kNone,
+  kRevocable,  // A transaction check rolled it back, so a commit still wins.
+  kFinal,      // It has ended again since, and is no longer revocable.
+};
+// `mark` must not be kNone.
+std::string EncodeEndMark(EndMark mark, int64_t offset);
+
 // The queue offsets from which recovery must scan the half topic and the op topic to find open transactions.
 struct TransactionScanStart {
   int64_t half = 0;  // The first half message that is not marked as ended.
@@ -98,6 +108,8 @@ struct OpenTransaction {
   int64_t moved_from = -1;  // See MovedHalf.
   // Recovered from the log, or an append failed: the log may already hold its copy.
   bool maybe_committed = false;
+  // Open again in memory after a revocable end. The log still shows it as ended, so no successor checks it.
+  bool revived = false;
   bool committed = false;         // The producer has committed it, but its copy is not stored yet.
   bool segment_expiring = false;  // Its segment is about to be deleted.
   bool holds_segment = false;     // That deletion waits for its copy or outcome, and does not discard it.
@@ -136,13 +148,19 @@ class OpenTransactions final {
   std::optional<MonoTime> next_due() const;
   void RecordCheck(OpenTransaction& half);
   // Removes the transaction and marks it as ended in the next op message.
-  void End(int64_t offset);
+  void End(int64_t offset, EndMark mark = EndMark::kNone);
   // Removes the transaction without marking it.
   void RemoveWithoutOp(int64_t offset);
 
   // Returns the body of the next op message. Empty if there is nothing to record, or if the previous result
   // has not been followed by OnOpStored or OnOpFailed.
   std::string TakeOpBody();
+  // The KEYS of that op message, which are usually empty.
+  std::string OpKeys() const;
+  // Call before OnOpStored. Drops the marks that the key index has, and notes where those in flight end.
+  void OnMarksStored(LogOffset op_end, LogOffset dispatched);
+  // The transaction's newest mark, or kNone if the key index has all its marks.
+  EndMark RecentMark(int64_t offset) const;
   // Records that the result of TakeOpBody was stored in the op message at this queue offset.
   void OnOpStored(int64_t op_offset);
   void OnOpFailed();
@@ -184,6 +202,10 @@ class OpenTransactions final {
     std::set<int64_t> offsets;  // Never empty.
     std::optional<int64_t> appending;
   };
+  struct UnindexedMark {
+    EndMark mark = EndMark::kNone;
+    std::optional<LogOffset> op_end{};  // Set once its op message is in the log.
+  };
   void TrimOpRanges();
 
   // Topic, group and user.
@@ -195,9 +217,11 @@ class OpenTransactions final {
   std::set<int64_t> ended_;  // Not marked yet.
   std::vector<int64_t> checked_;
   std::optional<OpMessageBody> op_in_flight_;
+  std::map<int64_t, UnindexedMark> marks_;
   std::deque<OpRange> ops_;
-  int64_t half_next_ = 0;  // See next().
-  int64_t op_next_ = 0;    // The offset after the last op message.
+  int64_t trimmed_below_ = 0;  // `ops_` lacks the op messages of the half messages below this offset.
+  int64_t half_next_ = 0;      // See next().
+  int64_t op_next_ = 0;        // The offset after the last op message.
 };
 
 // Recently committed transactions. A send is acknowledged before its message is dispatched, so a commit can

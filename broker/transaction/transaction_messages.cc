@@ -78,6 +78,21 @@ Result<KeySearch> SearchDiscard(const PutMessage& copy, store::MessageStore& sto
   return SearchTransaction(names::kTransCheckMaxTimeTopic, TransactionType::kNone, copy, store);
 }
 
+Result<KeySearch> SearchEndMark(EndMark mark, const MessageView& half, store::MessageStore& store) {
+  // An older op message refers to another half message, whose offset has been reused.
+  const auto follows = [&half](const MessageView& op) { return op.log_offset > half.log_offset; };
+  const auto found = store.Query({.topic = std::string(names::kTransOpHalfTopic),
+                                  .key = EncodeEndMark(mark, half.queue_offset.value),
+                                  .type = store::KeyType::kKey,
+                                  .messages_max = 1,
+                                  .begin = WallTime{},
+                                  .end = WallTime::max(),
+                                  .filter = follows});
+  if (!found.ok()) return found.status().Annotate("search the key index");
+  if (!found->records.partial().empty()) return KeySearch::kFound;
+  return found->records.complete() ? KeySearch::kAbsent : KeySearch::kTruncated;
+}
+
 Result<proto::Command> BuildCheckRequest(const MessageView& half, std::string_view broker_name) {
   // The producer gets the message with its real topic.
   auto to = DestinationOf(half);

@@ -33,6 +33,8 @@ Result<PutMessage> CommittedCopy(const MessageView& half, const store::MessageSt
 Result<KeySearch> SearchCommit(const PutMessage& copy, store::MessageStore& store);
 // Like SearchCommit, but searches TRANS_CHECK_MAX_TIME_TOPIC.
 Result<KeySearch> SearchDiscard(const PutMessage& copy, store::MessageStore& store);
+// Searches the op messages for this mark of the half message. Blocks.
+Result<KeySearch> SearchEndMark(EndMark mark, const MessageView& half, store::MessageStore& store);
 
 // Builds the CHECK_TRANSACTION_STATE request that queries a producer for the transaction's outcome.
 Result<proto::Command> BuildCheckRequest(const MessageView& half, std::string_view broker_name);

@@ -19,10 +19,15 @@ void TransactionMetrics::RecordEnded(const std::string& topic, End end, int64_t 
   TopicMetrics& counts = topics_[topic];
   --counts.open;
   if (end == End::kDiscarded) ++counts.discarded;
-  if (end == End::kRolledBack) ++counts.rolled_back;
+  if (end == End::kRolledBack || end == End::kRolledBackByCheck) ++counts.rolled_back;
   if (end != End::kCommitted) return;
   ++counts.committed;
   counts.latency.Record(seconds);
+}
+
+void TransactionMetrics::RecordConflict(const std::string& topic) {
+  MutexLock lock(mutex_);
+  ++topics_[topic].conflicts;
 }
 
 void TransactionMetrics::RemoveDeleted(DeletedNames& deleted) {
@@ -62,6 +67,9 @@ void TransactionMetrics::AddTo(Exposition& scrape, const MetricLabels& node) con
            "Total number of transactions discarded because no producer resolved them. Their messages are "
            "moved to TRANS_CHECK_MAX_TIME_TOPIC.",
            [](const TopicMetrics& counts) { return counts.discarded; });
+  by_topic("rocketmq_transaction_conflicts_total", Type::kCounter,
+           "Total number of commits and rollbacks that contradicted an earlier outcome of their transaction.",
+           [](const TopicMetrics& counts) { return counts.conflicts; });
   // This is Apache's name. Despite the suffix, Apache also reports seconds.
   by_topic(
       "rocketmq_finish_message_latency_milliseconds", Type::kHistogram,

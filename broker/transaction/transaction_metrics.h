@@ -17,7 +17,13 @@ namespace orbitmq::broker {
 // Counts of open and ended transactions, per destination topic. Threads: any.
 class TransactionMetrics final {
  public:
-  enum class End : uint8_t { kCommitted, kRolledBack, kDiscarded };
+  enum class End : uint8_t {
+    kCommitted,
+    kRolledBack,         // By its producer or an operator.
+    kRolledBackByCheck,  // A later commit still wins.
+    kRollbackConfirmed,  // Its producer has repeated the rollback of a check, which is already counted.
+    kDiscarded,
+  };
 
   void ResetOpenCounts();  // Resets the open counts to zero.
   // Adjusts the number of transactions whose last check found no connected producer.
@@ -25,6 +31,7 @@ class TransactionMetrics final {
   int64_t without_producer() const { return without_producer_.load(std::memory_order_relaxed); }
   void RecordOpened(const std::string& topic);
   void RecordEnded(const std::string& topic, End end, int64_t seconds);
+  void RecordConflict(const std::string& topic);
   // Keeps the topics with open or discarded transactions, so that the totals below do not change.
   void RemoveDeleted(DeletedNames& deleted);
 
@@ -41,6 +48,7 @@ class TransactionMetrics final {
     int64_t committed = 0;
     int64_t rolled_back = 0;
     int64_t discarded = 0;
+    int64_t conflicts = 0;
     BoundedCounts latency{kLatencyBounds};  // From the first half message to the commit.
   };
   int64_t Sum(int64_t TopicMetrics::*field) const;

@@ -29,14 +29,22 @@ constexpr std::string_view kAlreadyEnded = "the transaction has already ended";
 constexpr std::string_view kNoHalfMessage = "Find prepared transaction message failed";  // As in Apache.
 constexpr int64_t kListedMax = 1000;
 constexpr size_t kDecisionsExpected = 64;
+constexpr int kIndexWaitsMax = 60;  // Each takes about a second.
+
+void ReplyLookupFailed(net::ServerRequest& request, const Status& why) {
+  net::ReplyError(request, ResponseCode::kSystemError,
+                  StrCat("cannot look up the transaction: ", why.text()));
+}
 
 // For requests whose response states an outcome. Replies with an error unless the search is conclusive.
 std::optional<bool> FoundOrReply(const Result<KeySearch>& search, net::ServerRequest& request) {
   if (search.ok() && *search != KeySearch::kTruncated) return *search == KeySearch::kFound;
-  const Status why = search.ok() ? TooManyWithIdError() : search.status();
-  net::ReplyError(request, ResponseCode::kSystemError,
-                  StrCat("cannot look up the transaction: ", why.text()));
+  ReplyLookupFailed(request, search.ok() ? TooManyWithIdError() : search.status());
   return std::nullopt;
+}
+
+std::string PropertyOf(const MessageView& half, std::string_view name) {
+  return std::string(FindProperty(half.properties, name).value_or(""));
 }
 
 }  // namespace
@@ -122,47 +130,85 @@ void TransactionRequests::ApplyDecision(const Decision& decision, net::ServerReq
   if (auto rejection = CheckEndRequest(decision, view)) {
     return net::ReplyError(request, rejection->code, std::move(rejection->remark));
   }
-  const int64_t offset = view.queue_offset.value;
   tracker_.OpenBeforeDispatch(view);
-  OpenTransaction* half = open_.Find(offset);
+  OpenTransaction* half = open_.Find(decision.offset);
   if (half == nullptr) half = ReplacementOf(view);
+  if (half == nullptr) return EndWhenIndexed(decision, std::move(request));
+  EndOpen(decision, view, *half, std::move(request));
+}
+
+void TransactionRequests::EndOpen(const Decision& decision, const MessageView& message, OpenTransaction& half,
+                                  net::ServerRequest request) {
   const bool commit = decision.type == TransactionType::kCommit;
-  if (half == nullptr) {
-    auto repeat = [this, offset, at = view.log_offset, type = decision.type](net::ServerRequest end,
-                                                                             bool indexed) {
-      if (RejectIfIndexBehind(indexed, end)) return;
-      if (!indexed || tracker_.acting_master() || tracker_.EndedElsewhere(at))
-        return tracker_.ReplyAfterOpMessage(offset, std::move(end), kAlreadyEnded);
-      HandleRepeatedEnd(at, type, std::move(end));
-    };
-    return WhenIndexed(deps_, tracker_.store(), std::move(request), std::move(repeat));
-  }
-  if (const OpenTransaction* appending = open_.FindAppending(*half)) {
+  if (const OpenTransaction* appending = open_.FindAppending(half)) {
     if (!appending->committed) {
       return net::ReplyError(request, ResponseCode::kServiceNotAvailable,
                              "the transaction is being discarded; try again");
     }
     constexpr std::string_view kReason = "the transaction is already being committed";
+    if (!commit) return RejectConflict(message, std::string(kReason), request);
     // The copy may not be in the log yet.
-    if (commit && controller_mode_)
+    if (controller_mode_ || appending->revived)
       return request.Reply(NotReplicatedResponse({StatusCode::kUnknown, kReason}));
-    if (commit) return net::ReplyOk(request, std::string(kReason));
-    WarnOfConflict(FindProperty(view.properties, property::kUniqueKey).value_or(""), kReason);
-    return net::ReplyError(request, ResponseCode::kIllegalOperation, std::string(kReason));
+    return net::ReplyOk(request, std::string(kReason));
   }
-  if (commit) return tracker_.Commit(view, *half, std::move(request));
-  RollBack(*half, std::move(request));
+  if (commit) return tracker_.Commit(message, half, std::move(request));
+  RollBack(decision, half, std::move(request));
 }
 
-void TransactionRequests::RollBack(OpenTransaction& half, net::ServerRequest request) {
+void TransactionRequests::RollBack(const Decision& decision, OpenTransaction& half,
+                                   net::ServerRequest request) {
   // The op message would not cover the copy, which a crash would then leave open.
   if (tracker_.IsMoving(half)) {
     return net::ReplyError(request, ResponseCode::kServiceNotAvailable,
                            "the transaction is being copied; try again");
   }
+  // An acting master cannot record that a rollback is revocable.
+  if (decision.from_check && tracker_.acting_master())
+    return net::ReplyOk(request, "the transaction stays open until a master checks it");
+  using End = TransactionMetrics::End;
+  const End own = half.revived ? End::kRollbackConfirmed : End::kRolledBack;
   const int64_t ended = half.offset;
-  tracker_.EndTransaction(half, TransactionMetrics::End::kRolledBack);
+  tracker_.EndTransaction(half, decision.from_check ? End::kRolledBackByCheck : own);
   tracker_.ReplyAfterOpMessage(ended, std::move(request), {});
+}
+
+void TransactionRequests::EndWhenIndexed(Decision decision, net::ServerRequest request) {
+  const EndMark mark = open_.RecentMark(decision.offset);
+  auto then = [this, mark, decision = std::move(decision)](net::ServerRequest end, bool indexed) mutable {
+    // Another request has revived it during the wait.
+    if (open_.Find(decision.offset) != nullptr || open_.RecentMark(decision.offset) != mark)
+      return ApplyDecision(decision, std::move(end));
+    // The sender of a one-way commit would not learn that it must try again.
+    if (!indexed && deps_.options.Get()->message_index_enable && end.command().oneway() &&
+        decision.type == TransactionType::kCommit && ++decision.index_waits < kIndexWaitsMax)
+      return ApplyDecision(decision, std::move(end));
+    if (RejectIfIndexBehind(indexed, end)) return;
+    if (!indexed || tracker_.EndedElsewhere(decision.log_offset))
+      return tracker_.ReplyAfterOpMessage(decision.offset, std::move(end), kAlreadyEnded);
+    HandleRepeatedEnd(decision, std::move(end));
+  };
+  WhenIndexed(deps_, tracker_.store(), std::move(request), std::move(then));
+}
+
+// A checker can only presume that work which it cannot find will never commit (decision 0195).
+void TransactionRequests::EndRevocable(const Decision& decision, const MessageView& message,
+                                       net::ServerRequest request) {
+  OpenTransaction* const half = tracker_.Revive(message);
+  if (half == nullptr)
+    return tracker_.ReplyAfterOpMessage(decision.offset, std::move(request), kAlreadyEnded);
+  if (decision.type == TransactionType::kCommit) {
+    tracker_.metrics().RecordConflict(half->context->topic);
+    if (revocation_log_throttle_.Allows(deps_.env.clock())) {
+      deps_.env.log().Warn(
+          "a commit overrides the rollback of a transaction check; the checker must report unknown while the "
+          "work may be running",
+          {{"id", PropertyOf(message, property::kUniqueKey)},
+           {"group", half->context->group},
+           {"topic", half->context->topic}});
+    }
+  }
+  EndOpen(decision, message, *half, std::move(request));
 }
 
 // The producer knows only the original position of a re-appended half message. The born time distinguishes
@@ -178,18 +224,10 @@ OpenTransaction* TransactionRequests::ReplacementOf(const MessageView& original)
   return nullptr;
 }
 
-// Follows Apache's order of checks, response codes and remarks.
+// Follows Apache's order of checks, response codes and remarks. Apache also rejects an end that comes after
+// the check immunity time, which would let the rollback of a check win over it.
 std::optional<PutRejection> TransactionRequests::CheckEndRequest(const Decision& decision,
-                                                                 const MessageView& half) const {
-  const auto immunity = FindProperty(half.properties, property::kCheckImmunityTime);
-  if (immunity && !decision.from_check) {
-    const Duration age = deps_.env.clock().Wall() - half.store_time;
-    if (age > tracker_.ImmunityTime(ParseInt<int32_t>(*immunity).value_or(0))) {
-      return PutRejection{ResponseCode::kIllegalOperation,
-                          StrCat("too late: the transaction's check immunity time of ", Printable(*immunity),
-                                 " s has expired; the broker will send a transaction check")};
-    }
-  }
+                                                                 const MessageView& half) {
   const auto wrong = [](std::string_view text) {
     return PutRejection{ResponseCode::kSystemError, std::string(text)};
   };
@@ -257,21 +295,25 @@ void TransactionRequests::ResumeAt(LogOffset at, std::string_view id, net::Serve
   Reopen(message->view, std::move(request), {ResponseCode::kSuccess, {}});
 }
 
-// The first decision wins. A conflicting decision gets an error, because the producer's own data now
-// disagrees with the broker.
-void TransactionRequests::HandleRepeatedEnd(LogOffset half, TransactionType type,
-                                            net::ServerRequest request) {
-  const auto message = ReadMessage(tracker_.store(), half);
-  const auto copy = message.ok() ? tracker_.BuildCommittedCopy(message->view) : message.status();
-  const bool commit = type == TransactionType::kCommit;
+// The first decision wins, unless it is the rollback of a check. A conflicting decision gets an error,
+// because the producer's own data now disagrees with the broker.
+void TransactionRequests::HandleRepeatedEnd(const Decision& decision, net::ServerRequest request) {
+  const auto message = ReadMessage(tracker_.store(), decision.log_offset);
+  const bool commit = decision.type == TransactionType::kCommit;
   if (!message.ok() && !IsPermanentReadError(message.status()))
     return net::ReplyError(request, ResponseCode::kSystemError, std::string(message.status().text()));
+  if (message.ok() && (commit || !decision.from_check)) {
+    const auto revocable = tracker_.IsRevocable(message->view);
+    if (!revocable.ok()) return ReplyLookupFailed(request, revocable.status());
+    if (*revocable) return EndRevocable(decision, message->view, std::move(request));
+  }
+  if (tracker_.acting_master())
+    return tracker_.ReplyAfterOpMessage(decision.offset, std::move(request), kAlreadyEnded);
+  const auto copy = message.ok() ? tracker_.BuildCommittedCopy(message->view) : message.status();
   const auto committed = copy.ok() ? FoundOrReply(SearchCommit(*copy, tracker_.store()), request) : commit;
   if (!committed) return;
-  if (*committed == commit) {
-    return tracker_.ReplyAfterOpMessage(message.ok() ? message->view.queue_offset.value : -1,
-                                        std::move(request), kAlreadyEnded);
-  }
+  if (*committed == commit)
+    return tracker_.ReplyAfterOpMessage(decision.offset, std::move(request), kAlreadyEnded);
   // As with Apache's broker, a commit that arrives after the discard still leads to delivery.
   const auto discarded = commit ? FoundOrReply(SearchDiscard(*copy, tracker_.store()), request) : false;
   if (!discarded) return;
@@ -281,17 +323,20 @@ void TransactionRequests::HandleRepeatedEnd(LogOffset half, TransactionType type
                    "not committed yet: the transaction had been discarded; it is reopened and the broker "
                    "will send a transaction check"});
   }
-  std::string reason =
-      StrCat(kAlreadyEnded, commit ? " and was not committed on this broker" : " and was committed",
-             ": a transaction check or an operator resolved it first");
-  WarnOfConflict(copy->system.unique_key, reason);
-  net::ReplyError(request, ResponseCode::kIllegalOperation, std::move(reason));
+  RejectConflict(
+      message->view,
+      StrCat(kAlreadyEnded, commit ? " and was not committed on this broker" : " and was committed"),
+      request);
 }
 
-void TransactionRequests::WarnOfConflict(std::string_view id, std::string_view reason) {
-  if (!conflict_log_throttle_.Allows(deps_.env.clock())) return;
-  deps_.env.log().Warn("rejected a conflicting commit or rollback: the transaction is already resolved",
-                       {{"id", id}, {"reason", reason}});
+void TransactionRequests::RejectConflict(const MessageView& half, std::string reason,
+                                         net::ServerRequest& request) {
+  tracker_.metrics().RecordConflict(PropertyOf(half, property::kRealTopic));
+  if (conflict_log_throttle_.Allows(deps_.env.clock())) {
+    deps_.env.log().Warn("rejected a conflicting commit or rollback: the transaction is already resolved",
+                         {{"id", PropertyOf(half, property::kUniqueKey)}, {"reason", reason}});
+  }
+  net::ReplyError(request, ResponseCode::kIllegalOperation, std::move(reason));
 }
 
 void TransactionRequests::Reopen(const MessageView& message, net::ServerRequest request,

@@ -35,6 +35,7 @@ class TransactionRequests final {
     std::string msg_id;
     std::string transaction_id;
     bool from_check = false;  // Sent in response to a transaction check.
+    int index_waits = 0;      // How often it has waited for the key index in vain.
   };
   struct EndRequest {
     Decision decision;
@@ -42,15 +43,20 @@ class TransactionRequests final {
   };
   void DrainEndRequests();
   void ApplyDecision(const Decision& decision, net::ServerRequest request);
-  void RollBack(OpenTransaction& half, net::ServerRequest request);
+  void EndOpen(const Decision& decision, const MessageView& message, OpenTransaction& half,
+               net::ServerRequest request);
+  void RollBack(const Decision& decision, OpenTransaction& half, net::ServerRequest request);
+  // For a transaction that is not open.
+  void EndWhenIndexed(Decision decision, net::ServerRequest request);
+  void EndRevocable(const Decision& decision, const MessageView& message, net::ServerRequest request);
   // Returns the open half message that replaces `original`, or null. Blocks.
   OpenTransaction* ReplacementOf(const MessageView& original);
-  std::optional<PutRejection> CheckEndRequest(const Decision& decision, const MessageView& half) const;
-  void WarnOfConflict(std::string_view id, std::string_view reason);
+  static std::optional<PutRejection> CheckEndRequest(const Decision& decision, const MessageView& half);
+  void RejectConflict(const MessageView& half, std::string reason, net::ServerRequest& request);
   void Resume(net::ServerRequest request);
   bool RejectIfIndexBehind(bool indexed, net::ServerRequest& request) const;
   void ResumeAt(LogOffset at, std::string_view id, net::ServerRequest request);
-  void HandleRepeatedEnd(LogOffset half, TransactionType type, net::ServerRequest request);
+  void HandleRepeatedEnd(const Decision& decision, net::ServerRequest request);
   // Appends the message as a new half message. On success, replies with `stored`.
   void Reopen(const MessageView& message, net::ServerRequest request, PutRejection stored);
   void List(net::ServerRequest request);
@@ -63,6 +69,7 @@ class TransactionRequests final {
   const RecordCrc record_crc_ = RecordCrcOf(*deps_.options.Get());
   std::optional<RecordResolver> resolver_;  // Set by Attach.
   LogThrottle conflict_log_throttle_;
+  LogThrottle revocation_log_throttle_;
   Mutex mutex_;
   std::vector<EndRequest> end_requests_ ORBITMQ_GUARDED_BY(mutex_);
 };

@@ -11,6 +11,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/env/wake_batch.h"
+#include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "remoting/rpc/replies.h"
 
@@ -180,6 +181,26 @@ void TransactionTracker::OpenBeforeDispatch(const MessageView& half) {
   AddNew({offset, half.log_offset, half.store_time, half.body_crc, half.born_host}, half.properties, Now());
 }
 
+Result<bool> TransactionTracker::IsRevocable(const MessageView& half) const {
+  if (const EndMark recent = open_.RecentMark(half.queue_offset.value); recent != EndMark::kNone)
+    return recent == EndMark::kRevocable;
+  for (const EndMark mark : {EndMark::kFinal, EndMark::kRevocable}) {
+    const auto search = SearchEndMark(mark, half, *store_);
+    if (!search.ok()) return search.status();
+    if (*search == KeySearch::kTruncated) return TooManyWithIdError();
+    if (*search == KeySearch::kFound) return mark == EndMark::kRevocable;
+  }
+  return false;
+}
+
+OpenTransaction* TransactionTracker::Revive(const MessageView& half) {
+  const int64_t offset = half.queue_offset.value;
+  AddNew({offset, half.log_offset, half.store_time, half.body_crc, half.born_host}, half.properties, Now());
+  OpenTransaction* const revived = open_.Find(offset);
+  if (revived != nullptr) revived->revived = revived->maybe_committed = true;
+  return revived;
+}
+
 void TransactionTracker::ProcessArrivals() {
   CHECK_ON(deps_.executor);
   timeout_ = deps_.options.Get()->transaction_timeout;
@@ -251,8 +272,9 @@ void TransactionTracker::Append(PutMessage message, OpenTransaction& half,
   auto append = MakeAppend(std::move(message), record_crc_);
   if (!append.ok()) return done(append.status());
   if (half.segment_expiring) append->disk_budget = store::DiskBudget::kIncludeReserve;
-  // The op message follows the copy in the log, so a crash loses the op message first.
-  append->durability = store::Durability::kAppended;
+  // The op message follows the copy in the log, so a crash loses the op message first, and a check then
+  // repeats the commit. No check follows the commit of a revived transaction, so it waits as a send does.
+  if (!half.revived) append->durability = store::Durability::kAppended;
   append->done = std::move(done);
   pending_copy_bytes_ += append->draft.bytes.size();
   pending_copies_.push_back(*std::move(append));
@@ -270,10 +292,11 @@ void TransactionTracker::Write() {
 }
 
 store::AppendCompletion TransactionTracker::CopyCompletion(const OpenTransaction& half) {
-  return term_lifetime_.GuardOn(deps_.executor,
-                                [this, offset = half.offset](const store::AppendResult& result) {
-                                  OnAppended(offset, result.status());
-                                });
+  return term_lifetime_.GuardOn(
+      deps_.executor, [this, offset = half.offset](const store::AppendResult& result) {
+        // An unconfirmed copy is in the log, and must not be stored again.
+        OnAppended(offset, result.unconfirmed() != nullptr ? Status() : result.status());
+      });
 }
 
 void TransactionTracker::OnAppended(int64_t offset, const Status& status) {
@@ -320,8 +343,12 @@ void TransactionTracker::Remove(OpenTransaction& half, TransactionMetrics::End h
                        std::chrono::duration_cast<std::chrono::seconds>(latency).count());
   const int64_t offset = half.offset;
   if (offset >= dispatched_half_end_) ended_before_dispatch_.insert(offset);
-  if (!acting_master_) return open_.End(offset);
+  if (!acting_master_) {
+    if (how == TransactionMetrics::End::kRolledBackByCheck) return open_.End(offset, EndMark::kRevocable);
+    return open_.End(offset, half.revived ? EndMark::kFinal : EndMark::kNone);
+  }
   ended_on_slave_.Add(half.log_offset);
+  if (half.revived) ended_elsewhere_.insert(half.log_offset.value);
   open_.RemoveWithoutOp(offset);
 }
 
@@ -354,8 +381,10 @@ void TransactionTracker::WriteOpMessage() {
   ORBITMQ_CHECK(pending_copies_.empty(), "an op message must follow the copies that it covers");
   const std::string body = open_.TakeOpBody();
   if (body.empty()) return;
-  auto append = MakeAppend(
-      OpMessage(body, open_.scan_start(), deps_.identity.store_host, deps_.env.clock().Wall()), record_crc_);
+  PutMessage op = OpMessage(body, open_.scan_start(), deps_.identity.store_host, deps_.env.clock().Wall());
+  if (const std::string keys = open_.OpKeys(); !keys.empty())
+    AppendProperty(op.properties, property::kKeys, keys);
+  auto append = MakeAppend(std::move(op), record_crc_);
   ORBITMQ_CHECK(append.ok(), "an op message must fit in one record");
   // Waiting for the replicas here saves the waiting requests a barrier, and its sync.
   if (deferred_replies_.empty()) append->durability = store::Durability::kAppended;
@@ -375,9 +404,11 @@ void TransactionTracker::OnOpMessageWritten(const store::AppendResult& result) {
     op_retry_timer_ = deps_.executor.PostAt(Now() + kTrackerRetryDelay, [this] { wake_(); });
     return;
   }
+  const LogOffset op_end = receipt->log_offsets.back() + 1;
+  open_.OnMarksStored(op_end, store_->watermarks().dispatched);
   open_.OnOpStored(receipt->queue_offset.value);
   ReleaseReplies(result.status());
-  scan_start_to_publish_ = PendingScanStart{open_.scan_start(), receipt->log_offsets.back() + 1};
+  scan_start_to_publish_ = PendingScanStart{open_.scan_start(), op_end};
   wake_();
 }
 

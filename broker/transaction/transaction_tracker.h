@@ -52,8 +52,6 @@ class TransactionTracker final {
   bool EndedElsewhere(LogOffset half) const { return ended_elsewhere_.contains(half.value); }
   // Whether the half message is being copied forward.
   bool IsMoving(const OpenTransaction& half) const { return moving_.contains(half.offset); }
-  // The time before a transaction's first check, if its producer requested `seconds`.
-  Duration ImmunityTime(int32_t seconds) const;
   bool ShouldDiscard(const OpenTransaction& half) const;
   // Builds the message that committing `half` would store.
   Result<PutMessage> BuildCommittedCopy(const MessageView& half) const;
@@ -64,6 +62,11 @@ class TransactionTracker final {
   void ProcessArrivals();
   // Opens the transaction of `half` if the dispatcher has not reported it yet.
   void OpenBeforeDispatch(const MessageView& half);
+  // Whether the last end of the transaction was the rollback of a check. The key index must cover the op
+  // messages of earlier terms. Blocks.
+  Result<bool> IsRevocable(const MessageView& half) const;
+  // Opens such a transaction again, in memory only. Returns null if a duplicate has just been committed.
+  OpenTransaction* Revive(const MessageView& half);
 
   // Replies to `request`, if given, with the result.
   void Commit(const MessageView& message, OpenTransaction& half, std::optional<net::ServerRequest> request);
@@ -107,6 +110,8 @@ class TransactionTracker final {
   };
 
   Status Recover(const std::atomic<bool>& keep_running, OpenTransactions& open) const;
+  // The time before a transaction's first check, if its producer requested `seconds`.
+  Duration ImmunityTime(int32_t seconds) const;
   void AddNew(const NewHalf& half, std::string_view properties, MonoTime now);
   // Lets `copy` take the place of the half message that this term has copied forward.
   void ReplaceMoved(OpenTransaction copy);

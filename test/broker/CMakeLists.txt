@@ -48,6 +48,7 @@ orbitmq_test(NAME broker_test
     standby/standby_test.cc
     transaction/open_transactions_test.cc
     transaction/duplicate_transactions_test.cc
+    transaction/late_commit_test.cc
     transaction/long_transactions_test.cc
     transaction/transactions_test.cc
   DEPS broker namesrv sim remoting protocol store common

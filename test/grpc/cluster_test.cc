@@ -61,7 +61,7 @@ TEST_F(GrpcClusterTest, Transaction_IsCheckedThroughOneEndpoint_AndCommittedAtAn
       app->SendAll({NewMessage("m", {.message_type = pb::MessageType::kTransaction})}).entries.at(0);
   app->Idle(seconds(45));
   EXPECT_EQ(telemetry.commands->back().recover_orphaned_transaction_command.value().transaction_id,
-            half.transaction_id);
+            "0" + half.transaction_id);
   EXPECT_EQ(NewApp({kSecondEndpoint})->End(half, pb::TransactionResolution::kCommit), Code::kOk);
   EXPECT_EQ(app->Receive(ReceiveRequest("b1")).messages.size(), 1u);
 }

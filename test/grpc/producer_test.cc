@@ -263,6 +263,19 @@ TEST_F(GrpcProducerTest, OrphanedTransaction_IsCheckedWithAnotherProducer) {
   EXPECT_EQ(app->Receive().messages.size(), 1u);
 }
 
+// Like the Go client, this one does not say that it is responding to a check.
+TEST_F(GrpcProducerTest, Commit_AfterTheRollbackOfACheck_IsDelivered) {
+  StartWithTopic();
+  const auto app = NewApp();
+  const App::Stream telemetry = app->Announce(ProducerSettings());
+  const pb::SendResultEntry half = app->SendAll({HalfMessage("slow")}).entries.at(0);
+  app->Idle(seconds(45));
+  const auto check = telemetry.commands->back().recover_orphaned_transaction_command.value();
+  EXPECT_EQ(app->End({{}, half.message_id, check.transaction_id}, Resolution::kRollback), Code::kOk);
+  EXPECT_EQ(app->End(half, Resolution::kCommit), Code::kOk);
+  EXPECT_EQ(app->Receive().messages.size(), 1u);
+}
+
 // This is the state of the Python client after a broker restart.
 TEST_F(GrpcProducerTest, ProducerWithoutATelemetryStream_DoesNotUseUpTheChecks) {
   BrokerOptions options = WithGrpc();

@@ -62,6 +62,8 @@ def slave_rejects_offset_reset(fixture):
 
 
 def open_transactions(fixture, topic, group, names, **more):
+    """Returns, by name, the fields with which END_TRANSACTION identifies each."""
+    halves = {}
     with wire.Connection(fixture.broker) as connection:
         for name in names:
             properties = wire.properties({"TRAN_MSG": "true", "PGROUP": group, "UNIQ_KEY": name, **more})
@@ -69,13 +71,17 @@ def open_transactions(fixture, topic, group, names, **more):
                       "i": properties, "j": 0}
             sent = connection.call(310, header, name.encode())
             assert sent.code == 0, sent
+            halves[name] = {"producerGroup": group, "msgId": name,
+                            "tranStateTableOffset": sent.ext["queueOffset"],
+                            "commitLogOffset": int(sent.ext["msgId"][-16:], 16)}
         wire.await_dispatch(connection)
+    return halves
 
 
 @case
 def transactions_are_listed_and_resolved_manually(fixture):
     topic = fixture.topic("Payments")
-    open_transactions(fixture, topic, "shop", ("paid", "declined"))
+    halves = open_transactions(fixture, topic, "shop", ("paid", "declined"))
     listed = fixture.run("transactions", "-c", CLUSTER).stdout.splitlines()
     assert [line.split()[1:4] for line in listed[1:]] == [[name, topic, "shop"]
                                                           for name in ("paid", "declined")], listed
@@ -84,6 +90,9 @@ def transactions_are_listed_and_resolved_manually(fixture):
     assert "would commit" in fixture.run(*end, "paid", "-m", "commit", "--dry-run").stdout
     assert fixture.run(*end, "paid", "-m", "commit", "--yes").stdout == "committed paid\n"
     assert fixture.run(*end, "declined", "-m", "rollback", "--yes").stdout == "rolled back declined\n"
+    with wire.Connection(fixture.broker) as connection:
+        late = connection.call(37, {**halves["declined"], "commitOrRollback": 8})
+        assert late.code == 604, f"an operator's rollback is final: {late}"
     fixture.run(*end, "paid", "-m", "commit", code=1)
     fixture.until(lambda: "paid" in fixture.run("consume", "-t", topic, "-e").stdout)
     assert "declined" not in fixture.run("consume", "-t", topic, "-e").stdout

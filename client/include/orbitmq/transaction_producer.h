@@ -69,8 +69,8 @@ struct TransactionResult {
   // The result of reporting `state` to the broker.
   //
   // - OK: the broker has applied `state`.
-  // - kFailedPrecondition: a transaction check or an operator resolved the transaction first, possibly with
-  //   the opposite outcome. Reconcile the local transaction with what happened to the message.
+  // - kFailedPrecondition: an operator resolved the transaction the other way, or a transaction check has
+  //   committed it. Reconcile the local transaction with what happened to the message.
   // - Any other error: the broker may not have received the outcome. No action is needed, because the broker
   //   will then call the checker.
   Status end_status{};
@@ -101,9 +101,8 @@ class ORBITMQ_EXPORT Transaction final {
   // Commits the transaction, so that the message is delivered. Returns:
   //
   // - OK: the broker has applied the commit.
-  // - kFailedPrecondition: a transaction check or an operator resolved the transaction first, possibly with
-  //   the opposite outcome. Reconcile the local transaction with what happened to the message. Also returned
-  //   if this object was already committed, rolled back or moved from, or if the producer is shut down.
+  // - kFailedPrecondition: see TransactionResult::end_status. Also returned if this object was already
+  //   committed, rolled back or moved from, or if the producer is shut down.
   // - Any other error: the broker may not have received the outcome. No action is needed, because the broker
   //   will then call the checker.
   Status Commit();

@@ -275,6 +275,22 @@ TEST_F(BrokerMetricsTest, DeletedTopic_SeriesAreRemoved) {
   EXPECT_EQ(Get().find("topic=\"T\""), std::string::npos);
 }
 
+TEST_F(BrokerMetricsTest, ConflictingEndsOfTransactions_AreCounted) {
+  Start(WithExporter());
+  for (const int32_t outcome : {kCommit, kRollback}) {
+    const HalfMessage half = HalfMessageOf(StrCat(outcome), Send(HalfArguments(StrCat(outcome))));
+    caller_->Call(RollbackByCheck(half));
+    caller_->Call(proto::RequestCode::kEndTransaction, EndHeader(half, outcome));
+    caller_->Call(proto::RequestCode::kEndTransaction, EndHeader(half, kCommit));
+  }
+  const std::string page = Get();
+  const auto value = [&page](std::string_view name) { return Value(page, Series(name, "topic=\"T\"")); };
+  EXPECT_EQ(value("rocketmq_transaction_conflicts_total"), "2") << "one commit won, and one was rejected";
+  EXPECT_EQ(value("rocketmq_rollback_messages_total"), "2");
+  EXPECT_EQ(value("rocketmq_commit_messages_total"), "1");
+  EXPECT_EQ(value("rocketmq_half_messages"), "0");
+}
+
 TEST_F(BrokerMetricsTest, DeletedTopic_SeriesOfTimersTransactionsAndLossesAreRemoved) {
   BrokerOptions options = WithExporter();
   options.mapped_file_size_commit_log = 128 * 1024;

@@ -274,5 +274,23 @@ TEST_F(AckGateTest, EndedTransactions_StayEndedAfterFailover) {
   EXPECT_EQ(QueueEnd(*master_), 4);
 }
 
+TEST_F(AckGateTest, Commit_AfterTheRollbackOfACheckAndAFailover_IsDeliveredOnce) {
+  const proto::Command commit = EndRequest("a", TransactionType::kCommit);
+  auto rollback = proto::DecodeHeader<proto::EndTransactionRequestHeader>(commit).value();
+  rollback.commit_or_rollback = static_cast<int32_t>(TransactionType::kRollback);
+  rollback.from_transaction_check = true;
+  CallOk(MakeRequest(Code::kEndTransaction, rollback));
+  for (int failover = 0; failover < 2; ++failover) {
+    Node& old_master = *master_;
+    Kill(old_master);
+    RunSeconds(2);
+    master_ = &Master();
+    CallOk(commit);
+    old_master.Start();
+    RunSeconds(20);
+    EXPECT_EQ(QueueEnd(*master_), 4);
+  }
+}
+
 }  // namespace
 }  // namespace orbitmq::broker

@@ -216,5 +216,28 @@ TEST_F(RemoteEscapeAppenderTest, Transactions_MasterIsDown_CommitOnceViaAnotherB
   EXPECT_EQ(BodiesAt(kOther), std::vector<std::string>{"committed"});
 }
 
+TEST_F(RemoteEscapeAppenderTest, Transactions_MasterIsDown_CommitWinsOverTheRollbackOfACheck) {
+  ASSERT_NO_FATAL_FAILURE(StartAll(Escape::kOn));
+  const HalfMessage before = HalfMessageOf("before", Send(HalfArguments("before")));
+  const HalfMessage during = HalfMessageOf("during", Send(HalfArguments("during")));
+  ASSERT_EQ(caller_->Call(RollbackByCheck(before)).code, ResponseCode::kSuccess);
+  Run(seconds(2));
+  Crash();
+  ASSERT_TRUE(Eventually([&] { return Logged("this slave is the acting master"); }));
+  const auto commit = [](const HalfMessage& transaction) {
+    return proto::MakeRequest(RequestCode::kEndTransaction, EndHeader(transaction, kCommit));
+  };
+  ASSERT_TRUE(Eventually([&] { return CallSlave(commit(before)).code == ResponseCode::kSuccess; }));
+  EXPECT_EQ(CallSlave(commit(before)).code, ResponseCode::kSuccess);
+  EXPECT_EQ(CallSlave(RollbackByCheck(during)).code, ResponseCode::kSuccess);
+  Start(WithActingMaster(Master(), Escape::kOn));
+  ASSERT_TRUE(Eventually([&] { return RouteOf("T").size() == 2; }));
+  for (const HalfMessage& half : {before, during})
+    EXPECT_EQ(caller_->Call(commit(half)).code, ResponseCode::kSuccess);
+  Run(seconds(30));
+  EXPECT_EQ(BodiesAt(kMaster), std::vector<std::string>{"during"});
+  EXPECT_EQ(BodiesAt(kOther), std::vector<std::string>{"before"});
+}
+
 }  // namespace
 }  // namespace orbitmq::broker

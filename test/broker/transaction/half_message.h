@@ -56,6 +56,13 @@ inline proto::EndTransactionRequestHeader EndHeader(const HalfMessage& half, int
   return header;
 }
 
+// The rollback of a checker that has not found the local transaction.
+inline proto::Command RollbackByCheck(const HalfMessage& half) {
+  auto header = EndHeader(half, kRollback);
+  header.from_transaction_check = true;
+  return proto::MakeRequest(proto::RequestCode::kEndTransaction, header);
+}
+
 // Builds the producer's response to a transaction check.
 inline proto::Command CheckResponse(const proto::Command& check, int32_t outcome) {
   const auto check_header = proto::DecodeHeader<proto::CheckTransactionStateRequestHeader>(check);

@@ -386,7 +386,7 @@ TEST_F(TransactionsTest, DelayOfATransaction_BeginsWithItsCommit) {
   EXPECT_EQ(Bodies("T"), Texts{"a"});
 }
 
-TEST_F(TransactionsTest, CheckImmunityTime_DelaysTheCheckAndLimitsDirectCommits) {
+TEST_F(TransactionsTest, CheckImmunityTime_DelaysTheCheckButDoesNotLimitCommits) {
   Start();
   const auto producer = NewCaller("producer", "10.0.0.7");
   const auto checks = RegisterProducer(*producer);
@@ -397,8 +397,8 @@ TEST_F(TransactionsTest, CheckImmunityTime_DelaysTheCheckAndLimitsDirectCommits)
   EXPECT_EQ(checks->size(), 0u);
   Run(milliseconds(200));
   EXPECT_EQ(checks->size(), 1u);
-  EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kIllegalOperation);
-  producer->Oneway(CheckResponse(checks->at(0), kCommit));
+  EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kSuccess);
+  producer->Oneway(CheckResponse(checks->at(0), kRollback));
   Run(seconds(1));
   EXPECT_EQ(Bodies("T"), Texts{"a"});
 }

@@ -72,7 +72,6 @@ Status EndOpenTransaction(Cluster& cluster, const Endpoint& broker, const proto:
   header.tran_state_table_offset = open.queue_offset;
   header.commit_log_offset = open.commit_log_offset;
   header.commit_or_rollback = static_cast<int32_t>(outcome);
-  header.from_transaction_check = true;
   header.msg_id = header.transaction_id = open.msg_id;
   return cluster
       .Change(DescribeTransactionEnd(open, outcome), &net::AdminStub::EndTransaction, broker, header)
