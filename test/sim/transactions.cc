@@ -117,26 +117,38 @@ void Transactions::OnSendResponse(const std::string& id, const Endpoint& broker,
   // Some local transactions are slow, and some never report their outcome.
   const Duration work = time_.Between(0, random_.Chance(1, 5) ? 6000 : 50);
   const bool notifies = !random_.Chance(1, 6);
-  proto::EndTransactionRequestHeader end;
-  end.producer_group = kGroup;
-  end.tran_state_table_offset = header->queue_offset;
-  end.commit_log_offset = at->log_offset.value;
-  end.msg_id = id;
-  time_.After(work, [this, id, broker, notifies, end]() mutable {
-    Sent& worked = sent_.at(id);
-    Decide(worked);
-    if (!notifies) return;
-    const bool commit = worked.decision == Decision::kCommit;
-    end.commit_or_rollback =
-        static_cast<int32_t>(commit ? TransactionType::kCommit : TransactionType::kRollback);
-    (void)client_->Oneway(broker, proto::MakeRequest(RequestCode::kEndTransaction, end));
+  sent.broker = broker;
+  sent.end = {.producer_group = kGroup,
+              .tran_state_table_offset = header->queue_offset,
+              .commit_log_offset = at->log_offset.value,
+              .msg_id = id};
+  time_.After(work, [this, &sent, notifies] {
+    Decide(sent);
+    if (notifies)
+      (void)client_->Oneway(sent.broker, proto::MakeRequest(RequestCode::kEndTransaction, sent.end));
   });
 }
 
 void Transactions::Decide(Sent& sent) {
   if (sent.decision != Decision::kNone) return;
-  sent.decision = random_.Chance(3, 4) ? Decision::kCommit : Decision::kRollback;
-  if (sent.decision == Decision::kCommit) world_.history.messages[sent.number].outcome = SendOutcome::kAcked;
+  const bool commit = random_.Chance(3, 4);
+  sent.decision = commit ? Decision::kCommit : Decision::kRollback;
+  sent.end.commit_or_rollback =
+      static_cast<int32_t>(commit ? TransactionType::kCommit : TransactionType::kRollback);
+  if (!commit) return;
+  world_.history.messages[sent.number].outcome = SendOutcome::kAcked;
+  if (!sent.rolled_back_by_check) return;
+  ++late_commit_count_;
+  CommitUntilAcknowledged(sent);
+}
+
+// No further check would recover this commit if it were lost.
+void Transactions::CommitUntilAcknowledged(const Sent& sent) {
+  client_->Call(sent.broker, proto::MakeRequest(RequestCode::kEndTransaction, sent.end), seconds(2),
+                [this, &sent](const Result<proto::Command>& reply) {
+                  if (reply.ok() && reply->code == proto::ResponseCode::kSuccess) return;
+                  time_.After(milliseconds(500), [this, &sent] { CommitUntilAcknowledged(sent); });
+                });
 }
 
 void Transactions::OnCheck(const net::RpcClient::Incoming& check) {
@@ -149,7 +161,10 @@ void Transactions::OnCheck(const net::RpcClient::Incoming& check) {
     world_.history.findings.Add("transactions", "transaction check for a message that was not sent");
     return;
   }
-  if (sent->second.decision == Decision::kNone) return;  // The broker will check again.
+  if (sent->second.decision == Decision::kNone) {
+    if (sent->second.number % 2 == 0) return;  // The broker will check again.
+    sent->second.rolled_back_by_check = true;
+  }
   proto::EndTransactionRequestHeader end;
   end.producer_group = kGroup;
   end.tran_state_table_offset = header->tran_state_table_offset;
@@ -187,7 +202,7 @@ void Transactions::CheckFinalState(const std::vector<StoreImage>& images) const 
 }
 
 std::string Transactions::Summary() const {
-  return StrCat(" transactions ", sent_.size(), " checks ", check_count_);
+  return StrCat(" transactions ", sent_.size(), " checks ", check_count_, " late ", late_commit_count_);
 }
 
 }  // namespace orbitmq::sim

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "remoting/protocol/headers/message.h"
 #include "remoting/rpc/rpc_client.h"
 #include "test/sim/cluster.h"
 #include "test/sim/virtual_time.h"
@@ -15,8 +16,9 @@
 namespace orbitmq::sim {
 
 // An application that sends transactional messages. It sends a half message, commits or rolls back, usually
-// notifies the broker, and responds to transaction checks with its decision. A rolled-back message must never
-// be delivered. A committed one must reach every group and be in the log exactly once.
+// notifies the broker, and responds to transaction checks with its decision. Some checks of unfinished work
+// get a rollback, as from a careless checker. A rolled-back message must never be delivered. A committed one
+// must reach every group and be in the log exactly once.
 //
 // Enabled on every fourth seed. It uses a separate random stream, so it does not change the runs of the other
 // seeds.
@@ -36,7 +38,7 @@ class Transactions final {
   void Finish();
   // Checks that committed messages were stored exactly once, and other messages not at all.
   void CheckFinalState(const std::vector<StoreImage>& images) const;
-  // Returns text such as " transactions 120 checks 30" for the seed's summary line.
+  // Returns text such as " transactions 120 checks 30 late 4" for the seed's summary line.
   std::string Summary() const;
 
  private:
@@ -44,12 +46,16 @@ class Transactions final {
   struct Sent {
     uint32_t number = 0;  // Index in RunHistory::messages.
     Decision decision = Decision::kNone;
-    bool stored = false;  // The broker acknowledged the half message.
+    bool stored = false;                // The broker acknowledged the half message.
+    bool rolled_back_by_check = false;  // Before the decision.
+    Endpoint broker{};                  // Set with `stored`, as is `end`.
+    proto::EndTransactionRequestHeader end{};
   };
   void ScheduleNextSend();
   void SendHalf();
   void OnSendResponse(const std::string& id, const Endpoint& broker, const Result<proto::Command>& reply);
   void Decide(Sent& sent);
+  void CommitUntilAcknowledged(const Sent& sent);
   void OnCheck(const net::RpcClient::Incoming& check);
   void SendHeartbeats();
 
@@ -64,6 +70,7 @@ class Transactions final {
   std::map<std::string, Sent> sent_;  // By UNIQ_KEY.
   bool finishing_ = false;
   uint64_t check_count_ = 0;
+  uint64_t late_commit_count_ = 0;
 };
 
 }  // namespace orbitmq::sim
