@@ -333,6 +333,11 @@ TransactionScanStart OpenTransactions::scan_start() const {
   return scan_start;
 }
 
+int64_t OpenTransactions::ScanLength() const {
+  const TransactionScanStart start = scan_start();
+  return (half_next_ - start.half) + (op_next_ - start.op);
+}
+
 void RecentCommits::Add(uint64_t key, LogOffset log_end) {
   by_key_.insert_or_assign(key, log_end);
   order_.emplace_back(log_end, key);

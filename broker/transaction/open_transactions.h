@@ -171,6 +171,8 @@ class OpenTransactions final {
   void AddOp(int64_t op_offset, const OpMessageBody& op_body);
   // Treats the in-flight op message as stored, so the result can be written into that message.
   TransactionScanStart scan_start() const;
+  // The number of half messages and op messages from scan_start() on.
+  int64_t ScanLength() const;
 
   const std::map<int64_t, OpenTransaction>& all() const { return open_; }
   // The offset after the last half message that was added in order or skipped.

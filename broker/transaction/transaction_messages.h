@@ -18,7 +18,7 @@ namespace orbitmq::broker {
 // Builders for the messages derived from a half message. Formats:
 // docs/internals/store-format/transactions.md.
 
-// The half message that replaces `message`, the record of `half`, before its segment is deleted.
+// The half message that replaces `message`, the record of `half`, at the end of the log.
 PutMessage MovedCopy(const MessageView& message, const OpenTransaction& half);
 
 // The op message property that holds the encoded TransactionScanStart.

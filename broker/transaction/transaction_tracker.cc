@@ -22,6 +22,12 @@ using proto::ResponseCode;
 
 constexpr Duration kTrackerRetryDelay = std::chrono::seconds(1);
 constexpr size_t kConcurrentMovesMax = 256;
+// A transaction is copied to shorten recovery at most once in this time, and not before it is this old.
+constexpr Duration kSweepInterval = std::chrono::minutes(5);
+// The records that recovery may read before a sweep starts. The second term keeps the copies a small share of
+// the records, however many transactions are open.
+constexpr int64_t kScanLengthMin = 1000;
+constexpr int64_t kScanLengthPerOpen = 16;
 constexpr size_t kCopyBatchBytes = size_t{128} << 10;
 
 void MaybeReply(std::optional<net::ServerRequest>& request, int32_t code, std::string remark) {
@@ -75,6 +81,7 @@ Status TransactionTracker::Begin(const MasterTerm& term) {
   dispatched_half_end_ = open_.next();
   ended_before_dispatch_.clear();
   moving_.clear();
+  sweep_ = {};
   move_credit_bytes_ = deps_.options.Get()->mapped_file_size_commit_log;
   recent_commits_ = {};
   metrics_.ResetOpenCounts();
@@ -453,6 +460,42 @@ bool TransactionTracker::Move(OpenTransaction& half) {
   return true;
 }
 
+// Copies make up at most half of the log, or they would cause the deletions that cause further copies.
+void TransactionTracker::EarnMoveCredit(int64_t credit_bytes_max) {
+  const LogOffset log_end = store_->watermarks().appended;
+  const int64_t growth = std::max<int64_t>(0, log_end - std::exchange(move_credit_earned_below_, log_end));
+  move_credit_bytes_ = std::min(move_credit_bytes_ + growth / 2, credit_bytes_max);
+}
+
+void TransactionTracker::ShortenRecovery() {
+  CHECK_ON(deps_.executor);
+  const auto& open = open_.all();
+  if (acting_master_ || open.empty()) return;
+  if (sweep_.next >= sweep_.end) {
+    if (Now() < sweep_.repeat_at ||
+        open_.ScanLength() < kScanLengthMin + kScanLengthPerOpen * std::ssize(open))
+      return;
+    sweep_ = {.next = 0, .end = open_.next(), .repeat_at = Now() + kSweepInterval};
+  }
+  const int64_t segment_bytes = deps_.options.Get()->mapped_file_size_commit_log;
+  EarnMoveCredit(segment_bytes);
+  const WallTime now = deps_.env.clock().Wall();
+  for (size_t visited = 0; visited < kConcurrentMovesMax; ++visited) {
+    // Half of the credit is left to retention, which may have to discard what it cannot copy.
+    if (moving_.size() >= kConcurrentMovesMax || move_credit_bytes_ <= segment_bytes / 2) return;
+    const auto found = open.lower_bound(sweep_.next);
+    sweep_.next = found == open.end() ? sweep_.end : found->first + 1;
+    if (found == open.end() || found->first >= sweep_.end) return;
+    OpenTransaction& half = *open_.Find(found->first);
+    const bool ending = half.committed || half.revived || half.due == kNever || ShouldDiscard(half);
+    if (now - half.stored < kSweepInterval || ending || IsMoving(half) || Move(half)) continue;
+    // As before the deletion of its segment. The checker first searches for an earlier commit.
+    half.released = true;
+    open_.Schedule(half, MonoTime{});
+  }
+  wake_();
+}
+
 // Copies the segment's open transactions forward. They move to TRANS_CHECK_MAX_TIME_TOPIC only if that is
 // impossible, or if forced cleaning cannot wait for it.
 SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, const MasterTerm& term) {
@@ -470,10 +513,7 @@ SegmentUse TransactionTracker::PrepareSegmentDeletion(const SegmentRange& file, 
   if (!term.active()) return SegmentUse::kPending;  // The recovery may have been cancelled.
   ProcessArrivals();
   const auto options = deps_.options.Get();
-  // Copies make up at most half of the log, or they would cause the deletions that cause further copies.
-  const LogOffset log_end = store_->watermarks().appended;
-  const int64_t growth = std::max<int64_t>(0, log_end - std::exchange(move_credit_earned_below_, log_end));
-  move_credit_bytes_ = std::min(move_credit_bytes_ + growth / 2, file.end - file.begin);
+  EarnMoveCredit(file.end - file.begin);
   const bool may_wait = !options->clean_file_forcibly_enable ||
                         100 * store_->stats().disk_limited_ratio <= options->disk_space_clean_forcibly_ratio;
   const bool keeps = may_wait || move_credit_bytes_ > 0;

@@ -38,6 +38,8 @@ class TransactionTracker final {
   void End();
   // See MasterService::PrepareSegmentDeletion.
   SegmentUse PrepareSegmentDeletion(const SegmentRange& file, const MasterTerm& term);
+  // Copies old transactions forward if they make recovery read too much. Call it after ProcessArrivals.
+  void ShortenRecovery();
   // Commits the offsets from which an Apache broker would continue with this store.
   void PublishScanStart();
 
@@ -108,6 +110,12 @@ class TransactionTracker final {
     TransactionScanStart scan_start;
     LogOffset op_log_end;  // Publish only after the log is flushed up to this offset.
   };
+  // One pass of ShortenRecovery over the open transactions.
+  struct Sweep {
+    int64_t next = 0;  // The half messages from this queue offset up to `end` remain to be visited.
+    int64_t end = 0;
+    MonoTime repeat_at{};  // The earliest start of the next pass.
+  };
 
   Status Recover(const std::atomic<bool>& keep_running, OpenTransactions& open) const;
   // The time before a transaction's first check, if its producer requested `seconds`.
@@ -117,6 +125,7 @@ class TransactionTracker final {
   void ReplaceMoved(OpenTransaction copy);
   // Starts to copy `half` forward, unless that must wait. Returns false if it is impossible.
   bool Move(OpenTransaction& half);
+  void EarnMoveCredit(int64_t credit_bytes_max);
   void CountAsOpen(OpenTransaction& half);
   store::AppendCompletion CopyCompletion(const OpenTransaction& half);
   void OnAppended(int64_t offset, const Status& status);
@@ -142,6 +151,7 @@ class TransactionTracker final {
   std::set<int64_t> moving_;  // Their copies have not arrived yet.
   int64_t move_credit_bytes_ = 0;
   LogOffset move_credit_earned_below_{};
+  Sweep sweep_;
   std::set<int64_t> ended_elsewhere_;
   std::set<int64_t> ended_before_dispatch_;  // Ended before the dispatcher reported them.
   int64_t dispatched_half_end_ = 0;  // The dispatcher has reported every half message below this offset.

@@ -70,6 +70,7 @@ void Transactions::End() {
 Progress Transactions::Step() {
   if (!tracker_.recovered()) return Progress::kIdle;
   tracker_.ProcessArrivals();
+  tracker_.ShortenRecovery();
   const bool more = checker_.CheckDue(deps_.env.clock().Monotonic());
   tracker_.Write();
   timer_.Cancel();

@@ -8,7 +8,27 @@
 namespace orbitmq::broker {
 namespace {
 
-using LongTransactionsTest = TransactionsTest;
+class LongTransactionsTest : public TransactionsTest {
+ protected:
+  // Lets other transactions and ten minutes pass.
+  void FallBehind() {
+    for (int i = 0; i < 550; ++i) EndTransaction(SendHalf("other"), kRollback);
+    Run(seconds(630));
+  }
+  // The half message that stands for the open transaction of `original` now.
+  HalfMessage CopyOf(const HalfMessage& original) {
+    const auto list = ListOpenTransactions();
+    for (const auto& open : list.transactions) {
+      if (open.msg_id == original.key) return {original.key, open.queue_offset, open.commit_log_offset};
+    }
+    return {};
+  }
+  void Restart() {
+    Run(seconds(1));
+    Crash();
+    Start();
+  }
+};
 
 TEST_F(LongTransactionsTest, Unresolved_IsNeverDiscardedAndChecksBackOff) {
   Start();
@@ -64,6 +84,36 @@ TEST_F(LongTransactionsTest, SegmentExpires_ItsOpenTransactionsAreCarriedForward
   EXPECT_EQ(caller_->Call(CheckResponse(checks->back(), kCommit)).code, ResponseCode::kSuccess);
   Run(seconds(1));
   EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
+TEST_F(LongTransactionsTest, FallsBehind_IsCopiedOnceAndNoLongerHoldsTheScanStart) {
+  Start();
+  const HalfMessage half = SendHalf("a");
+  FallBehind();
+  Restart();
+  Run(hours(1));
+  EXPECT_EQ(CopyOf(half).queue_offset, 551);
+  EXPECT_EQ(ListOpenTransactions().count, 1);
+  EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
+TEST_F(LongTransactionsTest, ManyAreOpen_AreNotCopiedForLittleGain) {
+  Start();
+  const HalfMessage half = SendHalf("a");
+  for (int i = 0; i < 50; ++i) SendHalf(std::to_string(i));
+  FallBehind();
+  EXPECT_EQ(CopyOf(half).queue_offset, half.queue_offset);
+}
+
+TEST_F(LongTransactionsTest, FallsBehindAndItsTopicIsDeleted_IsDiscarded) {
+  Start();
+  const HalfMessage half = SendHalf("a");
+  ASSERT_EQ(DeleteTopic("T").code, ResponseCode::kSuccess);
+  FallBehind();
+  EXPECT_EQ(ListOpenTransactions().count, 0);
+  EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{half.key});
 }
 
 }  // namespace
