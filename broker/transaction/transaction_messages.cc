@@ -93,6 +93,27 @@ Result<KeySearch> SearchEndMark(EndMark mark, const MessageView& half, store::Me
   return found->records.complete() ? KeySearch::kAbsent : KeySearch::kTruncated;
 }
 
+Result<std::optional<HalfPosition>> FindLastCopy(const MessageView& half, store::MessageStore& store) {
+  std::optional<HalfPosition> last;
+  const auto id = FindProperty(half.properties, property::kUniqueKey);
+  if (!id) return last;
+  const uint64_t key = TransactionKeyOf(half.topic, half.properties, half.body_crc);
+  const auto search = SearchUniqueKey(names::kTransHalfTopic, *id, store, [&](const MessageView& other) {
+    if (other.log_offset <= half.log_offset) return true;  // The rest is older still.
+    // A send retry has none of these properties, and another transaction has another born time.
+    const bool reappended = FindProperty(other.properties, kTransactionMovedProperty) ||
+                            FindProperty(other.properties, property::kTransactionCheckTimes) ||
+                            FindProperty(other.properties, property::kTransactionPreparedQueueOffset);
+    if (!reappended || other.born_time != half.born_time ||
+        TransactionKeyOf(other.topic, other.properties, other.body_crc) != key)
+      return false;
+    if (!last) last = HalfPosition{other.queue_offset.value, other.log_offset};
+    return true;
+  });
+  if (!search.ok()) return search.status();
+  return last;
+}
+
 Result<proto::Command> BuildCheckRequest(const MessageView& half, std::string_view broker_name) {
   // The producer gets the message with its real topic.
   auto to = DestinationOf(half);

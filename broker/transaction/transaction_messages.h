@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -35,6 +37,13 @@ Result<KeySearch> SearchCommit(const PutMessage& copy, store::MessageStore& stor
 Result<KeySearch> SearchDiscard(const PutMessage& copy, store::MessageStore& store);
 // Searches the op messages for this mark of the half message. Blocks.
 Result<KeySearch> SearchEndMark(EndMark mark, const MessageView& half, store::MessageStore& store);
+
+struct HalfPosition {
+  int64_t offset = 0;  // The queue offset in the half topic.
+  LogOffset log_offset;
+};
+// The newest half message that a broker has appended in place of `half`, if the key index has one. Blocks.
+Result<std::optional<HalfPosition>> FindLastCopy(const MessageView& half, store::MessageStore& store);
 
 // Builds the CHECK_TRANSACTION_STATE request that queries a producer for the transaction's outcome.
 Result<proto::Command> BuildCheckRequest(const MessageView& half, std::string_view broker_name);

@@ -306,6 +306,16 @@ void TransactionRequests::HandleRepeatedEnd(const Decision& decision, net::Serve
     const auto revocable = tracker_.IsRevocable(message->view);
     if (!revocable.ok()) return ReplyLookupFailed(request, revocable.status());
     if (*revocable) return EndRevocable(decision, message->view, std::move(request));
+    // The outcome is recorded for the last copy, whose position the producer does not know.
+    const auto copy = FindLastCopy(message->view, tracker_.store());
+    if (!copy.ok()) return ReplyLookupFailed(request, copy.status());
+    if (*copy) {
+      Decision for_copy = decision;
+      for_copy.offset = (*copy)->offset;
+      for_copy.log_offset = (*copy)->log_offset;
+      for_copy.msg_id = PropertyOf(message->view, property::kUniqueKey);
+      return ApplyDecision(for_copy, std::move(request));
+    }
   }
   if (tracker_.acting_master())
     return tracker_.ReplyAfterOpMessage(decision.offset, std::move(request), kAlreadyEnded);

@@ -116,5 +116,32 @@ TEST_F(LongTransactionsTest, FallsBehindAndItsTopicIsDeleted_IsDiscarded) {
   EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{half.key});
 }
 
+TEST_F(LongTransactionsTest, CheckRollsBackACopy_TheProducerStillDecides) {
+  Start();
+  const HalfMessage soon = SendHalf("soon");
+  const HalfMessage later = SendHalf("later");
+  const HalfMessage rolled_back = SendHalf("rolled back");
+  const HalfMessage by_operator = SendHalf("by operator");
+  FallBehind();
+  FallBehind();
+  const HalfMessage operators_copy = CopyOf(by_operator);
+  ASSERT_GT(operators_copy.queue_offset, 1000) << "the copy of a copy";
+  for (const HalfMessage& half : {by_operator, rolled_back, later, soon})
+    EXPECT_EQ(caller_->Call(RollbackByCheck(CopyOf(half))).code, ResponseCode::kSuccess);
+  for (int i = 0; i < 3; ++i)
+    caller_->Oneway(proto::MakeRequest(RequestCode::kEndTransaction, EndHeader(soon, kCommit)));
+  EXPECT_EQ(EndTransaction(rolled_back, kRollback).code, ResponseCode::kSuccess);
+  EXPECT_EQ(EndTransaction(operators_copy, kRollback).code, ResponseCode::kSuccess);
+  for (int i = 0; i < 2; ++i) {
+    Restart();
+    for (const HalfMessage& half : {later, soon})
+      EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kSuccess);
+    for (const HalfMessage& half : {rolled_back, by_operator})
+      EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kIllegalOperation);
+  }
+  EXPECT_EQ(Bodies("T"), (Texts{"soon", "later"}));
+  EXPECT_EQ(ListOpenTransactions().count, 0);
+}
+
 }  // namespace
 }  // namespace orbitmq::broker
