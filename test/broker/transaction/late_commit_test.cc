@@ -81,6 +81,26 @@ TEST_F(LateCommitTest, Commit_Acknowledged_SurvivesAPowerLoss) {
   EXPECT_EQ(Bodies("T"), expected);
 }
 
+TEST_F(LateCommitTest, Commit_InterruptedByACrashAndRepeated_IsDeliveredOnce) {
+  Start();
+  Texts expected;
+  for (int i = 0; i < 6; ++i) {
+    const HalfMessage half = RolledBackByCheck(expected.emplace_back(StrCat(i)));
+    Run(seconds(1));
+    CommitOneway(half);
+    Run(std::chrono::microseconds(200 * i * i));
+    if (i % 2 == 0) {
+      Crash();
+    } else {
+      Crash(sim::SimEnv::Loss::kPower);
+    }
+    Start();
+    EXPECT_EQ(EndTransaction(half, kCommit).code, ResponseCode::kSuccess);
+  }
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), expected);
+}
+
 TEST_F(LateCommitTest, OwnRollback_AfterThatOfACheck_IsFinal) {
   Start();
   const HalfMessage half = RolledBackByCheck("a");
