@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "remoting/protocol/bodies/messages/transaction_bodies.h"
 #include "test/broker/elected_durability/ack_gate_fixture.h"
 
 namespace orbitmq::broker {
@@ -290,6 +291,26 @@ TEST_F(AckGateTest, Commit_AfterTheRollbackOfACheckAndAFailover_IsDeliveredOnce)
     RunSeconds(20);
     EXPECT_EQ(QueueEnd(*master_), 4);
   }
+}
+
+TEST_F(AckGateTest, Commit_AfterACheckRolledBackACopyAndAFailover_IsDeliveredOnce) {
+  const proto::Command commit = EndRequest("a", TransactionType::kCommit);
+  for (int i = 0; i < 550; ++i) CallOk(EndRequest("other", TransactionType::kRollback));
+  RunSeconds(340);
+  const proto::Command open = CallOk(net::BareRequest(Code::kGetOpenTransactions));
+  const auto list = proto::DecodeBody<proto::OpenTransactionList>(open.JoinedBody().view()).value();
+  auto rollback = proto::DecodeHeader<proto::EndTransactionRequestHeader>(commit).value();
+  ASSERT_GT(list.transactions.at(0).commit_log_offset, rollback.commit_log_offset);
+  rollback.tran_state_table_offset = list.transactions[0].queue_offset;
+  rollback.commit_log_offset = list.transactions[0].commit_log_offset;
+  rollback.commit_or_rollback = static_cast<int32_t>(TransactionType::kRollback);
+  rollback.from_transaction_check = true;
+  CallOk(MakeRequest(Code::kEndTransaction, rollback));
+  Kill(*master_);
+  RunSeconds(2);
+  master_ = &Master();
+  for (int repeat = 0; repeat < 2; ++repeat) CallOk(commit);
+  EXPECT_EQ(QueueEnd(*master_), 4);
 }
 
 }  // namespace
