@@ -136,7 +136,11 @@ void RouteHandlers::AddReadHandlers(net::RpcServer& server) {
                   const Audience audience = AudienceOf(request, *deps_.options.Get());
                   const auto snapshot = snapshot_.Get();
                   const proto::ClusterInfo view = snapshot->Clusters(audience);
-                  net::Response response = net::BodyResponse(proto::EncodeBody(view));
+                  // Apache's parser cannot skip an unknown member that has unquoted keys.
+                  const auto style = view.lost_broker_table || view.name_conflicts
+                                         ? proto::JsonStyle::kStandard
+                                         : proto::JsonStyle::kFastjson;
+                  net::Response response = net::BodyResponse(proto::EncodeBody(view, style));
                   for (const auto& [name, group] : view.broker_addr_table)
                     AddMasterEpoch(response, *snapshot, name);
                   request.Reply(std::move(response));

@@ -298,6 +298,17 @@ TEST_F(NamesrvTest, KvConfig_PutGetListDelete) {
             ResponseCode::kQueryNotFound);
 }
 
+TEST_F(NamesrvTest, ClusterInfoWithALostGroup_HasQuotedKeys) {
+  StartServer();
+  Register();
+  const auto text = [this] {
+    return std::string(Plain(RequestCode::kGetBrokerClusterInfo).JoinedBody().view());
+  };
+  EXPECT_TRUE(text().find(R"("brokerAddrs":{0:)") != std::string::npos) << text();
+  broker_->Disconnect();
+  EXPECT_TRUE(text().find(R"("lostBrokerTable":{"b0":{"brokerAddrs":{"0":)") != std::string::npos) << text();
+}
+
 TEST_F(NamesrvTest, ClusterInfoMemberGroupAndTopicLists_ShowTheBroker) {
   StartServer();
   Register();
