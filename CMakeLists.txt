@@ -34,7 +34,7 @@ option(ORBITMQ_INLINE_MORE "Raise GCC's inlining limit in unity builds; compiles
 option(ORBITMQ_FUZZERS "Build the libFuzzer targets; needs Clang and the tests" OFF)
 option(ORBITMQ_COVERAGE "Instrument for line coverage; needs Clang" OFF)
 set(ORBITMQ_UNITE 0 CACHE STRING "Maximum number of sources per unity build file; 0 disables unity builds")
-set(ORBITMQ_COLD_OPTIMIZATION "" CACHE STRING "Optimization flag for cold code, such as -Og")
+set(ORBITMQ_COLD_OPTIMIZATION "" CACHE STRING "Optimization flag for cold code, such as -O1")
 set(ORBITMQ_SANITIZE "" CACHE STRING "Comma-separated sanitizers: address,undefined or thread")
 
 if(PROJECT_IS_TOP_LEVEL)
