@@ -20,11 +20,11 @@ ORBITMQ_BUILD_TOOLS=(
 ORBITMQ_TEST_TOOLS=("git git" "openssl openssl" "ip iproute2")
 # Debian 12's Go is too old for the Go peers, but it can fetch a newer one as a Go module.
 ORBITMQ_EXTENDED_TOOLS=(
-  "clang++ clang" "llvm-cov llvm" "javac openjdk-17-jdk-headless" "mvn maven" "go golang-go"
+  "clang++-22 clang-22" "llvm-cov-22 llvm-22" "javac openjdk-17-jdk-headless" "mvn maven" "go golang-go"
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
   "node nodejs" "npm npm" "shellcheck shellcheck" "clang-format-14 clang-format-14"
-  "clang-tidy-19 clang-tidy-19" "mkfs.ext4 e2fsprogs"
+  "clang-tidy-22 clang-tidy-22" "mkfs.ext4 e2fsprogs"
 )
 ORBITMQ_IMAGE_TOOLS=("patchelf patchelf")
 ORBITMQ_TARBALL_TOOLS=(
@@ -42,8 +42,8 @@ ORBITMQ_BUILD_LIBRARIES=(
 ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
 # ca-certificates: Maven Central, the Go module proxy, PyPI and the npm registry use TLS.
 ORBITMQ_EXTENDED_LIBRARIES=(
-  libclang-rt-dev libsqlite3-dev libasio-dev ca-certificates python3-yaml python3-jsonschema
-  python3-selenium python3-clang
+  libclang-rt-22-dev libsqlite3-dev libasio-dev ca-certificates python3-yaml python3-jsonschema
+  python3-selenium python3-clang-22
 )
 # Each of these packages has a system service of the same name, which the tests do not use.
 ORBITMQ_EXTENDED_SERVERS=(nginx haproxy)
