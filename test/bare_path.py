@@ -11,10 +11,14 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 
 DEPS = pathlib.Path(__file__).resolve().parent.parent / "cmake/deps.sh"
 COMMAND = re.compile(r"(/usr)?/s?bin/[^/]+")
 PACKAGE_NAME = re.compile(r"[^\s:(]+")
+# Debian's versions of these are too old, so cmake/toolchain.sh or the machine's owner has installed others.
+TOOLCHAIN = ("c++", "cc", "cpp", "g++", "gcc", "gcc-ar", "gcc-nm", "gcc-ranlib", "gcov", "cmake", "cpack",
+             "ctest")
 
 
 def output_of(*args):
@@ -69,6 +73,9 @@ def core_commands():
     # The scripts accept a tool however it was installed.
     for tool, _ in (entry for entry in entries if len(entry) == 2):
         commands.setdefault(tool, shutil.which(tool))
+    commands.update((tool, path) for tool in TOOLCHAIN if (path := shutil.which(tool)))
+    # The python3 in PATH may be a version manager's script, which needs the rest of PATH.
+    commands["python3"] = os.path.realpath(sys.executable)
     return commands
 
 
