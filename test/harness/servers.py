@@ -16,9 +16,12 @@ EXPORTS = [
     '--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED',
     '--add-exports=java.base/sun.nio.ch=ALL-UNNAMED',
     '--add-opens=java.base/java.nio=ALL-UNNAMED',
-    '--add-exports=java.base/sun.security.action=ALL-UNNAMED',
 ]
+# Apache's jars load native libraries and use sun.misc.Unsafe. The JVM's warnings about that would mix with
+# the output that tests compare.
+NATIVE_ACCESS = ['--enable-native-access=ALL-UNNAMED', '--sun-misc-unsafe-memory-access=allow']
 JVM = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData', '-Xshare:auto',
+       *NATIVE_ACCESS,
        # These flags speed up JVM startup.
        '-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificationRemote', '-XX:MetaspaceSize=128m']
 # For benchmarks: the options of Apache's start script, with a heap sized for a small machine.
@@ -26,7 +29,7 @@ APACHE_START_SCRIPT_JVM = [
     '-server', '-Xms2g', '-Xmx2g', '-XX:MaxDirectMemorySize=4g', '-XX:+UseG1GC', '-XX:G1HeapRegionSize=16m',
     '-XX:G1ReservePercent=25', '-XX:InitiatingHeapOccupancyPercent=30', '-XX:SoftRefLRUPolicyMSPerMB=0',
     '-XX:-OmitStackTraceInFastThrow', '-Drocketmq.home.dir=.', '-Duser.home=.',
-    '-Drocketmq.log.root.level=WARN',
+    '-Drocketmq.log.root.level=WARN', *NATIVE_ACCESS,
 ]
 # Apache's broker writes op messages in batches, 3 s late, and keeps checking those transactions meanwhile. If
 # that interval passes without a transaction, one of its threads spins forever. These settings avoid both.

@@ -5,7 +5,7 @@
 #   peers.sh [DIRECTORY]        default: $ORBITMQ_PEERS, or build/peers in the repository
 #   peers.sh DIRECTORY kafka    only kafka/ and kafka-load/, which bench/compare_kafka runs and no test needs
 #   peers.sh DIRECTORY apache   only java-5.5.0/
-# Requires JDK 17, Maven, Go >= 1.24, pip and Node.js >= 18 with npm, and access to Maven Central, the Go
+# Requires JDK 25, Maven 3.10, Go 1.27, pip and Node.js 26 with npm, and access to Maven Central, the Go
 # module proxy, PyPI and the npm registry. Creates java-5.5.0/, java-4.9.7/, server-4.9.7/, proxy/ and grpc/
 # (official jars), java-peer/ (classes built from java/src), loopback.so, go-peer, python/
 # (rocketmq-client-python), cpp-client/ (rocketmq-client-cpp), and grpc-python/, grpc-nodejs/ and grpc-go
@@ -18,7 +18,7 @@ mkdir -p "$target"
 target=$(cd "$target" && pwd)
 export PATH="$PATH:/usr/local/go/bin"
 export MAVEN_OPTS=${MAVEN_OPTS:--XX:TieredStopAtLevel=1 -XX:+UseSerialGC}
-plugin=org.apache.maven.plugins:maven-dependency-plugin:3.6.1
+plugin=org.apache.maven.plugins:maven-dependency-plugin:3.11.0
 
 fail() {
   echo "peers.sh: $*" >&2
@@ -29,7 +29,7 @@ require() {
   local tool
   for tool in "$@"; do
     command -v "$tool" >/dev/null ||
-      fail "$tool is missing; Debian 12: apt-get install openjdk-17-jdk-headless maven golang-go gcc npm"
+      fail "$tool is missing; see \"Test tools\" in docs/internals/dependencies.md"
   done
 }
 
@@ -84,7 +84,7 @@ elif [ $# -gt 1 ]; then
   [ "$2" = kafka ] || fail "the second argument must be kafka or apache, not $2"
   jars kafka ../../bench/kafka 4.4.0 -Dkafka.version=4.4.0
   if ! stamp kafka-load "$here/../../bench/kafka/KafkaLoad.java"; then
-    javac -proc:none --release 17 -cp "$target/kafka/*" -d "$target/kafka-load" \
+    javac -proc:none --release 25 -cp "$target/kafka/*" -d "$target/kafka-load" \
       "$here/../../bench/kafka/KafkaLoad.java"
     stamped kafka-load
   fi
@@ -92,7 +92,7 @@ elif [ $# -gt 1 ]; then
 fi
 
 require go cc node npm
-python3 -c "import pip" || fail "pip is missing; Debian 12: apt-get install python3-pip"
+python3 -c "import pip" || fail "pip is missing; run python3 -m ensurepip"
 
 jars java-5.5.0 java 5.5.0 -P servers
 jars java-4.9.7 java 4.9.7
@@ -110,7 +110,7 @@ fi
 if ! stamp java-peer "$here"/java/pom.xml "$here"/java/src/*.java; then
   rm -rf "$target/java-peer"
   mkdir -p "$target/java-peer"
-  javac -Xlint:all,-classfile -Werror --release 17 -cp "$target/java-5.5.0/*:$target/grpc/*" \
+  javac -Xlint:all,-classfile -Werror --release 25 -cp "$target/java-5.5.0/*:$target/grpc/*" \
     -d "$target/java-peer" "$here"/java/src/*.java
   stamped java-peer
 fi
@@ -157,7 +157,7 @@ if ! stamp grpc-nodejs "$here"/grpc/package*.json; then
   mkdir -p "$target/grpc-nodejs"
   cp "$here"/grpc/package*.json "$target/grpc-nodejs"
   cd "$target/grpc-nodejs"
-  attempt npm ci --ignore-scripts --no-audit --no-fund --loglevel error
+  attempt npm ci --engine-strict --ignore-scripts --no-audit --no-fund --loglevel error
   stamped grpc-nodejs
 fi
 echo "peers are in $target"

@@ -5,7 +5,6 @@ import java.io.OutputStream;
 import java.io.PrintStream;
 import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
-import java.security.Permission;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -22,10 +21,9 @@ final class Admin {
     private static final ByteArrayOutputStream BOTH = new ByteArrayOutputStream();
     private static final ByteArrayOutputStream OUT = new ByteArrayOutputStream();
     private static final ByteArrayOutputStream ERR = new ByteArrayOutputStream();
-    private static volatile Thread running;
 
     static {
-        ExitTrap.set();
+        ExitTrap.install();
     }
 
     private Admin() {
@@ -38,7 +36,6 @@ final class Admin {
         }
         Thread watcher = null;
         Thread command = Thread.currentThread();
-        running = command;
         Thread hurrier = startDaemon("hurrier", () -> hurry(command));
         if (words[0].startsWith("until=")) {
             watcher = watch(command, words[0].substring("until=".length()));
@@ -52,10 +49,9 @@ final class Admin {
             System.setOut(out);
             System.setErr(err);
             MQAdminStartup.main0(words, asked.signer());
-        } catch (Exit left) {
+        } catch (ExitTrap.Exit left) {
             exit = left.status;
         } finally {
-            running = null;
             System.setOut(realOut);
             System.setErr(realErr);
         }
@@ -171,40 +167,5 @@ final class Admin {
             }
         };
         return new PrintStream(both, true, StandardCharsets.UTF_8);
-    }
-
-    /** Thrown instead of exiting the process. It is an Error because commands catch Exception. */
-    private static final class Exit extends Error {
-        private static final long serialVersionUID = 1L;
-        final int status;
-
-        Exit(int status) {
-            this.status = status;
-        }
-    }
-
-    /** Commands call System.exit after a usage error, but this JVM must keep running. */
-    @SuppressWarnings("removal")  // JDK 17 has no other way to intercept System.exit.
-    private static final class ExitTrap extends SecurityManager {
-        static void set() {
-            System.setSecurityManager(new ExitTrap());
-        }
-
-        @Override
-        public void checkPermission(Permission permission) {
-            // Everything else is allowed.
-        }
-
-        @Override
-        public void checkPermission(Permission permission, Object context) {
-            // Everything else is allowed.
-        }
-
-        @Override
-        public void checkExit(int status) {
-            if (Thread.currentThread() == running) {
-                throw new Exit(status);
-            }
-        }
     }
 }
