@@ -19,11 +19,6 @@ function describe(error) {
   return error.cause ? `${text}; cause: ${describe(error.cause)}` : text;
 }
 
-// Node.js 18 has no zlib.crc32, but a gzip stream ends with the CRC and the length.
-function crc32(bytes) {
-  return zlib.gzipSync(bytes).subarray(-8).readUInt32LE();
-}
-
 async function withClient(client, action) {
   try {
     await client.startup();
@@ -163,7 +158,7 @@ class Command {
       born_host: message.bornHost,
       msgId: message.messageId,
       attempt: message.deliveryAttempt,
-      crc: crc32(message.body),
+      crc: zlib.crc32(message.body),
       at_ms: Date.now(),
     });
   }
