@@ -7,6 +7,9 @@
   <artifactId>kafka</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
+  <properties>
+    <slf4j.version>2.0.20</slf4j.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
@@ -17,7 +20,13 @@
       <!-- Without a logging backend, Kafka exits without printing the reason. -->
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>${slf4j.version}</version>
+    </dependency>
+    <dependency>
+      <!-- Kafka asks for SLF4J 1.7, which cannot load a backend of version 2. -->
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>${slf4j.version}</version>
     </dependency>
   </dependencies>
 </project>
