@@ -156,6 +156,7 @@ int Journal(const Args& args) {
     options.retries = Number(args, "retries", 0);
   }
   options.client.tls = CommonOptions(args).tls;
+  options.client.allow_plaintext_credentials = true;
   if (const int timeout_ms = Number(args, "timeout_ms", 0))
     options.send_timeout = options.async_timeout = orbitmq::Millis(timeout_ms);
   options.group = "e2e_journals";
