@@ -226,9 +226,10 @@ Async<pb::Settings> Telemetry::ApplyConsumerSettings(pb::Settings settings) {
   std::set<std::string> first_topic;
   if (!subscription.subscriptions.empty()) first_topic.insert(subscription.subscriptions.front().topic.name);
   auto find_masters = session_.cluster().MastersOf(first_topic);
-  const Result<std::vector<TopicMaster>> masters = co_await find_masters;
+  Result<std::vector<TopicMaster>> masters = co_await find_masters;
+  if (masters->empty()) masters->push_back(ThisBroker());
   Result<GroupRef> group = Status(StatusCode::kUnavailable, "no broker has reported the group's settings");
-  for (const TopicMaster& master : masters->empty() ? std::vector{ThisBroker()} : *masters) {
+  for (const TopicMaster& master : *masters) {
     auto find_group = session_.cluster().FindConsumerGroup(first_topic.empty() ? "" : *first_topic.begin(),
                                                            master, subscription.group.name);
     if (group = co_await find_group; group.ok()) break;

@@ -178,12 +178,12 @@ void PopMode::ReceiveMessages() {
                       const auto self = weak.lock();
                       if (!self) return;
                       self->receiving_ = false;
-                      if (messages.ok()) self->Submit(*std::move(messages));
+                      if (messages.ok()) self->Submit(*messages);
                       self->ScheduleReceive();
                     });
 }
 
-void PopMode::Submit(std::vector<ReceivedMessage> messages) {
+void PopMode::Submit(std::vector<ReceivedMessage>& messages) {
   const MonoTime now = member_.instance().Now();
   for (auto begin = messages.begin(), end = begin; begin != messages.end(); begin = end) {
     // Each listener call receives messages from a single queue.

@@ -77,7 +77,7 @@ class PopMode final {
   size_t FreeCapacity() const;
   void ScheduleReceive();
   void ReceiveMessages();
-  void Submit(std::vector<ReceivedMessage> messages);
+  void Submit(std::vector<ReceivedMessage>& messages);
   void Nack(const ReceivedMessage& message, int32_t delay_level);
   void AckOrNack(InFlightBatch& in_flight, const Lease& lease, MonoTime now);
   void RenewDueLeases();

@@ -19,8 +19,11 @@ class Piece final {
   Piece(std::string_view text) : text_(text) {}           // NOLINT: implicit by design
   Piece(const std::string& text) : text_(text) {}         // NOLINT
   Piece(const char* text) : text_(text) {}                // NOLINT
-  Piece(char c) : text_(buffer_, 1) { buffer_[0] = c; }   // NOLINT
   Piece(bool value) : text_(value ? "true" : "false") {}  // NOLINT
+  Piece(char c) {                                         // NOLINT
+    buffer_[0] = c;
+    text_ = {buffer_, 1};
+  }
   template <std::integral T>
   Piece(T value) {  // NOLINT
     text_ = {buffer_,
