@@ -48,7 +48,22 @@ if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT ORBITMQ_SDK_ONLY)
   message(FATAL_ERROR "The servers and tools need Linux. To build the SDK, pass -DORBITMQ_SDK_ONLY=ON.")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+# Applications build the SDK with their own toolchains, so it keeps to C++20 and CMake 3.25 (decision 0196).
+if(ORBITMQ_SDK_ONLY)
+  set(CMAKE_CXX_STANDARD 20)
+else()
+  cmake_minimum_required(VERSION 4.4)
+  set(CMAKE_CXX_STANDARD 23)
+  set(_oldest_GNU 16)
+  set(_oldest_Clang 22)
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${_oldest_${CMAKE_CXX_COMPILER_ID}}")
+    message(FATAL_ERROR "The servers and tools need GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} is version "
+      "${CMAKE_CXX_COMPILER_VERSION}. See docs/getting-started/install.md, and delete ${PROJECT_BINARY_DIR} "
+      "after changing the compiler. To build only the SDK, pass -DORBITMQ_SDK_ONLY=ON.")
+  endif()
+endif()
+# No source uses modules, and scanning for them would preprocess each one twice.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

@@ -204,7 +204,6 @@ orbitmq_module(NAME broker
     stats/unread_scanner.cc
     timer/timer_listing.cc
   DEPS broker_config grpc s3 stubs remoting protocol store common)
-set_property(TARGET orbitmq_broker PROPERTY FREE_COROUTINES ON)
 orbitmq_program(NAME mqbroker SRCS main.cc DEPS broker namesrv process LIBS gflags
   INSTALL COMPONENT server)
 target_compile_definitions(mqbroker PRIVATE ORBITMQ_VERSION="${PROJECT_VERSION}")

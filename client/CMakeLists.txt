@@ -86,7 +86,6 @@ orbitmq_module(NAME client
     config/options.cc
     group/group_diagnostics.cc
   DEPS stubs)
-set_target_properties(orbitmq_client PROPERTIES FREE_COROUTINES ON)
 
 set(sdk_modules common protocol remoting stubs client)
 orbitmq_sdk(MODULES ${sdk_modules})

@@ -60,7 +60,7 @@ def clang_words(entries):
                 options[word] = None
     # An option such as -Wno-sign-conversion must come after the one that it narrows.
     ordered = sorted(options, key=lambda option: option.startswith("-Wno-"))
-    return [os.environ.get("CLANGXX", "clang++"), *ordered, *ADDED]
+    return [os.environ.get("CLANGXX", "clang++-22"), *ordered, *ADDED]
 
 
 def precompiled_of(entry):
@@ -130,7 +130,7 @@ def run_clang(words):
         result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True,
                                 env=os.environ | HUGE_PAGES, check=False)
     except OSError as error:
-        return f"cannot run clang++: {error}\n"
+        return f"cannot run Clang: {error}\n"
     return None if result.returncode == 0 else result.stderr
 
 
@@ -162,14 +162,14 @@ def precompile(words, text, path):
 
 
 def chosen_entries(build, prefixes):
-    """An entry for each C++20 file below the prefixes. The tests of the C API use older standards."""
+    """An entry for each C++23 file below the prefixes. The tests of the C API use older standards."""
     table = build / "compile_commands.json"
     if not table.exists():
         sys.exit(f"error: {build} is not configured; for example: cmake --preset dev")
     entries = {}
     for entry in json.loads(table.read_text()):
         path = os.path.relpath(entry["file"], ROOT)
-        if path.startswith("build/") or "-std=c++20" not in words_of(entry):
+        if path.startswith("build/") or "-std=c++23" not in words_of(entry):
             continue
         if not prefixes or path.startswith(tuple(prefixes)):
             entries.setdefault(path, entry)

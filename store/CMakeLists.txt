@@ -76,4 +76,3 @@ orbitmq_module(NAME store
     write/write_state.cc
     write/write_path.cc
   DEPS common)
-set_property(TARGET orbitmq_store PROPERTY FREE_COROUTINES ON)

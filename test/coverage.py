@@ -33,13 +33,13 @@ def measure():
     shutil.rmtree(raw, ignore_errors=True)
     run("ctest", "--test-dir", TREE, "-L", "^unit$", "-j", os.cpu_count(), "--output-on-failure",
         env=dict(os.environ, LLVM_PROFILE_FILE=f"{raw}/%m.profraw"))
-    run("llvm-profdata", "merge", "-sparse", "-o", PROFILE, *raw.iterdir())
+    run("llvm-profdata-22", "merge", "-sparse", "-o", PROFILE, *raw.iterdir())
 
 
 def llvm_cov(command, *options):
     binaries = [f"-object={path}" for path in sorted((TREE / "test-bin").glob("*_test"))]
     first = binaries.pop().removeprefix("-object=")
-    return run("llvm-cov", command, f"-instr-profile={PROFILE}", first, *binaries, *options, text=True,
+    return run("llvm-cov-22", command, f"-instr-profile={PROFILE}", first, *binaries, *options, text=True,
                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
 
 

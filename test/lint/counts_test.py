@@ -157,7 +157,7 @@ def check_clang():
                "\nnamespace {\nconstexpr int kUnused = 1;\n}\n": "b.cc:3:"}
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
-        flags = clang_syntax.clang_words([{"command": f"c++ -Wall -std=c++20 -I{folder} -c a.cc"}])
+        flags = clang_syntax.clang_words([{"command": f"c++ -Wall -std=c++23 -I{folder} -c a.cc"}])
         (folder / "a.h").write_text("#pragma once\nint A();\n")
         (folder / "a.cc").write_text(neighbour)
         for text, location in sources.items():
@@ -205,7 +205,7 @@ def check_bare_path():
         folder = pathlib.Path(bare_path.create(pathlib.Path(name, "bin")))
         commands = {path.name for path in folder.iterdir()}
         return ({"sh", "ip", "ss", "unshare", "c++", "as", "ctest", "python3"} <= commands
-                and not {"zsh", "fish", "clang++", "curl", "java"} & commands
+                and not {"zsh", "fish", "clang++-22", "curl", "java"} & commands
                 and (folder / "awk").resolve().name == "mawk")
 
 

@@ -31,10 +31,10 @@ OLDER_FILES = "test/lint/older_files.txt"
 COMPILE_COMMANDS = "build/release/compile_commands.json"
 
 # The versions are pinned because each release finds more.
-CLANG_TIDY = "clang-tidy-19"
-PYTHON_PACKAGES = ("ruff==0.17.8", "mypy==2.5.0")
-NODE_PACKAGES = ("eslint@9.39.5", "@eslint/js@9.39.5", "globals@17.16.0", "typescript@5.9.3",
-                 "@types/node@18.19.130")
+CLANG_TIDY = "clang-tidy-22"
+PYTHON_PACKAGES = ("ruff==0.17.9", "mypy==2.5.0")
+NODE_PACKAGES = ("eslint@10.17.0", "@eslint/js@10.0.1", "globals@17.16.0", "typescript@7.1.2",
+                 "@types/node@26.6.13")
 PYTHON_PREFIX = ROOT / "build/linters/python"
 NODE_MODULES = ROOT / "build/linters/node/node_modules"
 
@@ -109,7 +109,7 @@ def clang_tidy(root: pathlib.Path, paths: list[str]) -> str:
             print(*(f'#include "{root / path}"' for path in group), sep="\n", file=source, flush=True)
             return findings(root, CLANG_TIDY, "--quiet", f"--config-file={SETTINGS}/clang-tidy.yaml",
                             "--line-filter=" + json.dumps([{"name": str(root / path)} for path in paths]),
-                            source.name, "--", "-std=c++20", *flags)
+                            source.name, "--", "-std=c++23", *flags)
 
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         return "".join(pool.map(check, translation_units(root, paths)))
@@ -138,9 +138,9 @@ def tsc(root: pathlib.Path, paths: list[str]) -> str:
             (folder / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(root / path, folder / path)
         (folder / "absent.d.ts").write_text("declare module '*';\n")
-        options = ["--allowJs", "--checkJs", "--strict", "--noEmit", "--skipLibCheck", "--target", "es2022",
+        options = ["--allowJs", "--checkJs", "--strict", "--noEmit", "--skipLibCheck", "--target", "esnext",
                    "--module", "preserve", "--moduleDetection", "force", "absent.d.ts"]
-        node = ["--lib", "es2022", "--typeRoots", str(NODE_MODULES / "@types"), "--types", "node"]
+        node = ["--lib", "esnext", "--typeRoots", str(NODE_MODULES / "@types"), "--types", "node"]
         groups = grouped(paths, lambda path: "browser" if path.startswith(BROWSER_FOLDER) else "node")
         return "".join(run_node_checker(folder, "tsc", *options, *group,
                                         *([] if group[0].startswith(BROWSER_FOLDER) else node))

@@ -29,7 +29,7 @@ def run(*words):
 @functools.cache
 def parsed():
     source = "".join(f'#include "{name}"\n' for name in HEADERS.values())
-    flags = ["-std=c++20", "-resource-dir", run("clang++", "-print-resource-dir").strip()]
+    flags = ["-std=c++20", "-resource-dir", run("clang++-22", "-print-resource-dir").strip()]
     unit = cindex.TranslationUnit.from_source(
         "all.cc", flags + [f"-I{root}" for root in INCLUDES], [("all.cc", source)],
         cindex.TranslationUnit.PARSE_SKIP_FUNCTION_BODIES)

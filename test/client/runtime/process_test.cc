@@ -443,33 +443,6 @@ TEST_F(ProcessTest, Exit_CheckerHangs_ProcessExits) {
 }  // namespace
 }  // namespace orbitmq::client
 
-// Before Clang 18, AddressSanitizer does not take its own locks around fork(), so a child could inherit a
-// lock held by another thread. These symbols are null in other builds.
-namespace __asan {
-__attribute__((weak)) void asan_mz_force_lock();
-__attribute__((weak)) void asan_mz_force_unlock();
-}  // namespace __asan
-namespace __sanitizer {
-__attribute__((weak)) void StackDepotLockAll();
-__attribute__((weak)) void StackDepotUnlockAll();
-}  // namespace __sanitizer
-
-#if defined(__clang__) && __clang_major__ < 18
-// Registered before the SDK's fork handlers, which allocate, so that fork() calls this handler last.
-__attribute__((constructor(101))) static void LockSanitizerAroundFork() {
-  if (&__asan::asan_mz_force_lock == nullptr) return;
-  const auto unlock = [] {
-    __sanitizer::StackDepotUnlockAll();
-    __asan::asan_mz_force_unlock();
-  };
-  const auto lock = [] {
-    __asan::asan_mz_force_lock();
-    __sanitizer::StackDepotLockAll();
-  };
-  pthread_atfork(lock, unlock, unlock);
-}
-#endif
-
 // Clang links the sanitizer's interceptor into the executable, where RTLD_NEXT would skip it.
 extern "C" __attribute__((weak)) decltype(pthread_create) __interceptor_pthread_create;
 
