@@ -80,10 +80,6 @@ if(ORBITMQ_SANITIZE)
     # These checks cost 40% of the compile time, and cover errors that AddressSanitizer also catches or that
     # this code base cannot have (decision 0068).
     target_compile_options(orbitmq_flags INTERFACE -fno-sanitize=null,object-size,alignment,vptr)
-    # Clang 14 cannot compile a coroutine that is not a member function with this check (the error is "Cannot
-    # represent a difference across sections"). A target that has any sets this property.
-    target_compile_options(orbitmq_flags INTERFACE
-      $<$<AND:$<CXX_COMPILER_ID:Clang>,$<BOOL:$<TARGET_PROPERTY:FREE_COROUTINES>>>:-fno-sanitize=function>)
   endif()
 endif()
 # A parent project chooses its own hardening, and sanitizers check the same more thoroughly.
