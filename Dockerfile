@@ -6,14 +6,15 @@ ARG BASE_IMAGE=docker.io/library/debian:12
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src
 # A layer of its own, so that a change to the sources does not install the packages again.
-COPY cmake/deps.sh cmake/progress.sh cmake/
+COPY cmake/deps.sh cmake/progress.sh cmake/toolchain.sh cmake/
+COPY test/harness/downloads.py test/harness/waiting.py test/harness/
 RUN ["bash", "-c", ". cmake/deps.sh && orbitmq_install_packages image"]
 COPY . .
 ENV CCACHE_DISABLE=1
-RUN cmake --preset release -DORBITMQ_COLD_OPTIMIZATION= && \
+RUN bash -c '. cmake/deps.sh && cmake --preset release -DORBITMQ_COLD_OPTIMIZATION= && \
     cmake --build build/release --target server tools && \
     distribution/release/pack.py --image-only build/release build/dist && mv build/dist/image-* /image && \
-    rm -rf build
+    rm -rf build'
 
 # The same as distribution/container/Dockerfile, which a Dockerfile cannot include.
 FROM scratch

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds OrbitMQ and sends messages from a producer through a broker to a consumer group:
 #   ./quickstart.sh [FILE | --demo]
-# Installs missing packages where apt exists (as root), builds, and starts a standalone server on free
-# loopback ports. It then sends each line of FILE (default: the text of the manual) as a message,
-# verifies that every line arrived, and stops the server.
+# Installs missing packages where apt exists (as root) and recent build tools, builds, and starts a
+# standalone server on free loopback ports. It then sends each line of FILE (default: the text of the
+# manual) as a message, verifies that every line arrived, and stops the server.
 # With --demo, it instead serves the web console with sample traffic until you press Ctrl-C.
 set -euo pipefail
 
@@ -164,6 +164,8 @@ client_pid=
 stop_server
 [ "$status" -eq 0 ] || server_failed "orbitmq_quickstart exited with status $status"
 
+activate=
+[ ! -d "$ORBITMQ_TOOLCHAIN/bin" ] || activate='. cmake/deps.sh && '
 cat <<END
 
 The results depend on this machine's load; for representative numbers, run this when it is idle.
@@ -173,5 +175,5 @@ README.md continues with "A first message". Three commands to try next:
   $build/bin/mqbroker --standalone --console off --data-dir data/mine \\
     --namesrv-port ${namesrv##*:} --set listenPort=0 &
   $build/bin/orbitmq_quickstart --namesrv $namesrv --file $(printf '%q' "$file"); kill %1
-  cmake --build $build && $build/bin/mqadmin help    # builds the NameServer and the tools
+  ${activate}cmake --build $build && $build/bin/mqadmin help    # builds the NameServer and the tools
 END

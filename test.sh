@@ -29,11 +29,7 @@ END
   esac
 done
 
-command -v python3 >/dev/null || orbitmq_install_packages build
+orbitmq_is_recent python || orbitmq_install_packages build
 packages=$(python3 test/stages.py --packages "$@")
 [ -z "$packages" ] || orbitmq_install_packages "$packages"
-if [ "$packages" = all ] || [ "$packages" = platforms ]; then
-  orbitmq_provide_go || echo "warning: without a newer Go the interop stage will fail" >&2
-fi
-export PATH
 exec python3 test/stages.py "$@" </dev/null

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# Sourced by test.sh and quickstart.sh: detects and installs missing Debian packages.
-# docs/internals/dependencies.md explains what each is for.
+# Sourced by test.sh and quickstart.sh: detects and installs missing Debian packages and compilers, and puts
+# the latter in PATH. docs/internals/dependencies.md explains what each is for.
 
 # shellcheck source=cmake/progress.sh
 . "$(dirname "${BASH_SOURCE[0]}")/progress.sh"
+# shellcheck source=cmake/toolchain.sh
+. "$(dirname "${BASH_SOURCE[0]}")/toolchain.sh"
 
 # Package sets: "build" for the servers, tools and SDK; "test" adds the core test suite; "all" adds the
 # other suites; "docs" adds the documentation site to "build"; "image" adds what pack.py needs to "build";
@@ -12,20 +14,21 @@
 # "release" adds the other artifacts' tools to "arm64"; "platforms" adds other compilers to "all"; "soak" adds
 # the soak campaign's tools to "test".
 # Tools are listed as "command package". A tool is present if the command is in PATH, however it was
-# installed.
+# installed. cmake/toolchain.sh then checks the versions of GCC, CMake and Python, and adds Go, Java, Maven
+# and Node.js for the other suites.
 ORBITMQ_BUILD_TOOLS=(
   "g++ g++" "cmake cmake" "ninja ninja-build" "pkg-config pkg-config" "ccache ccache"
   "ld.lld lld" "python3 python3"
 )
 ORBITMQ_TEST_TOOLS=("git git" "openssl openssl" "ip iproute2")
-# Debian 12's Go is too old for the Go peers, but it can fetch a newer one as a Go module.
 ORBITMQ_EXTENDED_TOOLS=(
-  "clang++-22 clang-22" "llvm-cov-22 llvm-22" "javac openjdk-17-jdk-headless" "mvn maven" "go golang-go"
+  "clang++-22 clang-22" "llvm-cov-22 llvm-22" "clang-tidy-22 clang-tidy-22"
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
-  "node nodejs" "npm npm" "shellcheck shellcheck" "clang-format-14 clang-format-14"
-  "clang-tidy-22 clang-tidy-22" "mkfs.ext4 e2fsprogs"
+  "shellcheck shellcheck" "clang-format-14 clang-format-14" "mkfs.ext4 e2fsprogs"
 )
+# What cmake/toolchain.sh needs for its downloads.
+ORBITMQ_DOWNLOAD_PACKAGES=("pip3 python3-pip" ca-certificates)
 ORBITMQ_IMAGE_TOOLS=("patchelf patchelf")
 ORBITMQ_TARBALL_TOOLS=(
   "dpkg-source dpkg-dev" "make make" "autoreconf autoconf" "automake automake" "libtoolize libtool"
@@ -55,6 +58,7 @@ ORBITMQ_DOCS_PACKAGES=(mkdocs mkdocs-material doxygen)
 if ! command -v go >/dev/null 2>&1 && [ -x /usr/local/go/bin/go ]; then
   PATH="$PATH:/usr/local/go/bin"
 fi
+orbitmq_use_toolchain
 
 # orbitmq_package_set SET: prints a line "command package" for each tool, and "package" for each library.
 orbitmq_package_set() {
@@ -83,16 +87,16 @@ orbitmq_package_set() {
   printf '%s\n' "${tools[@]}" "${libraries[@]}"
 }
 
-# orbitmq_missing_packages SET: prints the missing packages, one per line.
+# orbitmq_missing_packages ENTRY...: prints the missing packages among lines of a package set, one per line.
 orbitmq_missing_packages() {
   local entry
-  orbitmq_package_set "$1" | while read -r entry; do
+  for entry; do
     if [[ $entry == *" "* ]]; then
       command -v "${entry%% *}" >/dev/null 2>&1 || printf '%s\n' "${entry##* }"
     elif [ "$(dpkg-query -W -f='${db:Status-Status}' "$entry" 2>/dev/null)" != installed ]; then
       printf '%s\n' "$entry"
     fi
-  done
+  done | sort -u
 }
 
 # orbitmq_retry ATTEMPTS COMMAND...: retries, because package mirrors can fail for a few seconds at a time.
@@ -136,10 +140,10 @@ orbitmq_apt_install() {
   orbitmq_retry 3 apt-get -q install -y --no-install-recommends "$@"
 }
 
-# orbitmq_require_tools: checks for what CMake needs before it can report the other missing dependencies.
+# orbitmq_require_tools: checks for what the scripts and CMake need before CMake can report the rest.
 orbitmq_require_tools() {
   local tool missing=()
-  for tool in cmake ninja python3 pkg-config "${CXX:-c++}"; do
+  for tool in ninja python3 pkg-config; do
     command -v "$tool" >/dev/null 2>&1 || missing+=("$tool")
   done
   [ "${#missing[@]}" -gt 0 ] || return 0
@@ -148,58 +152,38 @@ orbitmq_require_tools() {
   return 1
 }
 
-# orbitmq_install_packages SET: installs the missing packages where apt exists. Fast if none are missing.
-orbitmq_install_packages() {
-  local missing log
+# orbitmq_install_debian_packages SET LOG: installs the missing packages where apt exists.
+orbitmq_install_debian_packages() {
+  local entries missing log=$2
   if ! command -v apt-get >/dev/null 2>&1 || ! command -v dpkg-query >/dev/null 2>&1; then
     orbitmq_require_tools
     return
   fi
-  mapfile -t missing < <(orbitmq_missing_packages "$1")
+  mapfile -t entries < <(orbitmq_package_set "$1")
+  [ -z "$(orbitmq_outdated_tools "$1")" ] || entries+=("${ORBITMQ_DOWNLOAD_PACKAGES[@]}")
+  mapfile -t missing < <(orbitmq_missing_packages "${entries[@]}")
   [ "${#missing[@]}" -gt 0 ] || return 0
   if [ "$(id -u)" -ne 0 ]; then
     echo "error: packages are missing and only root can install them. Run:" >&2
     echo "       sudo apt-get update && sudo apt-get install -y ${missing[*]}" >&2
     return 1
   fi
-  log=$(realpath -m "$(dirname "${BASH_SOURCE[0]}")/../build/logs/apt.log")
   echo "Missing packages: ${missing[*]}"
   if ! orbitmq_with_progress Installing "$log" orbitmq_apt_install "${missing[@]}"; then
     tail -n 30 "$log" >&2
     echo "error: could not install the missing packages; see $log" >&2
     return 1
   fi
-  mapfile -t missing < <(orbitmq_missing_packages "$1")
+  mapfile -t missing < <(orbitmq_missing_packages "${entries[@]}")
   if [ "${#missing[@]}" -gt 0 ]; then
     echo "error: still missing after the installation: ${missing[*]}" >&2
     return 1
   fi
 }
 
-# orbitmq_go_is_new_enough: whether `go` can build the Go peers. The gRPC client needs 1.24.
-orbitmq_go_is_new_enough() {
-  local version
-  version=$(GOTOOLCHAIN=local go env GOVERSION 2>/dev/null) || return 1
-  [[ "$version" =~ ^go([0-9]+)\.([0-9]+) ]] || return 1
-  ((BASH_REMATCH[1] > 1 || BASH_REMATCH[2] >= 24))
-}
-
-# orbitmq_provide_go: puts a recent enough Go first in PATH. Debian 12 ships Go 1.19, which cannot switch
-# toolchains itself, but toolchains are Go modules and are downloaded and checksummed like any other.
-orbitmq_provide_go() {
-  local version folder
-  orbitmq_go_is_new_enough && return 0
-  version=v0.0.1-go1.24.13.linux-$(dpkg --print-architecture)
-  echo "Fetching the Go toolchain $version as a Go module"
-  folder=$(go env GOMODCACHE)/golang.org/toolchain@$version
-  if ! (cd / && orbitmq_retry 3 env GOFLAGS=-modcacherw GO111MODULE=on \
-    go mod download "golang.org/toolchain@$version"); then
-    echo "error: cannot fetch golang.org/toolchain@$version; is the Go module proxy reachable?" >&2
-    return 1
-  fi
-  # Module archives carry no permissions.
-  chmod -R +x "$folder/bin" "$folder/pkg/tool"
-  PATH="$folder/bin:$PATH"
-  unset GOROOT
-  orbitmq_go_is_new_enough
+# orbitmq_install_packages SET: installs what is missing or too old. Fast if nothing is.
+orbitmq_install_packages() {
+  local logs
+  logs=$(realpath -m "$(dirname "${BASH_SOURCE[0]}")/../build/logs")
+  orbitmq_install_debian_packages "$1" "$logs/apt.log" && orbitmq_provide_toolchain "$1" "$logs/toolchain.log"
 }

@@ -39,7 +39,8 @@ jobs:
       # Not part of .ci/run, where an old bug would block an unrelated change.
       - name: Simulate new seeds
         if: ${{ github.event_name == 'schedule' && !cancelled() }}
-        run: ORBITMQ_WERROR=ON test/campaign.sh seeds 30
+        shell: bash
+        run: . cmake/deps.sh && ORBITMQ_WERROR=ON test/campaign.sh seeds 30
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -3,6 +3,7 @@
 """Tests that quickstart.sh and test.sh show progress while apt-get, CMake and the compilers are silent.
 
 The scripts run in a copy, with stand-ins for those programs that wait until this test releases them.
+It also tests that they download a build tool only if the system's is too old.
 """
 
 import functools
@@ -28,13 +29,18 @@ STAND_INS = {
     "id": "echo 0",
     "dpkg-query": "[ ! -e installed ] || printf installed",
     "apt-get": 'echo "output of apt-get"; [ "$2" = update ] || { await Installing; touch installed; }',
-    "cmake": '[ "$1" = --build ] || { await Configuring; exit; }\n'
+    "cmake": '[ "$1" != --version ] || exec echo cmake version 4.10.0\n'
+             '[ "$1" = --build ] || { await Configuring; exit; }\n'
              'echo "[3/40] Building a.o"; mkdir -p build/release; cd build/release\n'
              'for part in 1 2; do c++ -o store/CMakeFiles/orbitmq_store.dir/$part.o & done; wait\n'
              'echo "a.cc:1: error: expected"; exit 1',
-    "c++": "await ../../Building",
+    "c++": '[ "$1" != -dumpversion ] || exec echo 16; await ../../Building',
+    "micromamba": "exit 1",
     **dict.fromkeys(("g++", "ninja", "pkg-config", "ccache", "ld.lld"), ""),
 }
+# Installs a CMake of the version in the file `offered`. Its arguments are `create -y -q -p PREFIX ...`.
+MICROMAMBA = ('echo "$*" >>downloads; mkdir -p "$5/bin"; echo "echo cmake $(cat offered)" >"$5/bin/cmake"\n'
+              'chmod +x "$5/bin/cmake"')
 
 
 class Script:
@@ -44,14 +50,16 @@ class Script:
         self.folder, self.text = pathlib.Path(workdir), ""
         shutil.copy(ROOT / "quickstart.sh", workdir)
         shutil.copytree(ROOT / "cmake", self.folder / "cmake")
+        shutil.copytree(ROOT / "test/harness", self.folder / "test/harness")
         (self.folder / "bin").mkdir()
         for name, text in {**STAND_INS, **dict(stand_ins)}.items():
             (self.folder / "bin" / name).write_text(f"#!/bin/sh\n{AWAIT}\n{text}\n")
             (self.folder / "bin" / name).chmod(0o755)
         self.output, child_end = pty.openpty() if terminal else os.pipe()
+        environment = {**os.environ, "PATH": f"{workdir}/bin:{os.environ['PATH']}",
+                       "ORBITMQ_TOOLCHAIN": f"{workdir}/toolchain"}
         self.process = subprocess.Popen(command, cwd=workdir, stdout=child_end, stderr=child_end,
-                                        env={**os.environ, "PATH": f"{workdir}/bin:{os.environ['PATH']}"},
-                                        start_new_session=True)
+                                        env=environment, start_new_session=True)
         os.close(child_end)
 
     def __enter__(self):
@@ -87,6 +95,7 @@ def quickstart_shows_each_phase(terminal, sandbox):
         assert script.process.wait(TIMEOUT) == 1
         assert "output of apt-get" not in script.text, script.text
         assert "output of apt-get" in (script.folder / "build/logs/apt.log").read_text()
+        assert not (script.folder / "toolchain").exists()
 
 
 def failure_of_apt_is_shown(sandbox):
@@ -94,6 +103,18 @@ def failure_of_apt_is_shown(sandbox):
     with Script(sandbox.workdir, ["./quickstart.sh"], False, stand_ins) as script:
         script.wait_for(r"(?s)E: no mirror.*mirror reachable.*see \S+/build/logs/apt\.log")
         assert script.process.wait(TIMEOUT) == 1
+
+
+def old_cmake_is_replaced(offered, expected, sandbox):
+    """Only the outdated tool is downloaded, once, and a new shell then uses it."""
+    pathlib.Path(sandbox.workdir, "installed").touch()
+    pathlib.Path(sandbox.workdir, "offered").write_text(offered)
+    install = "bash -c '. cmake/deps.sh && orbitmq_install_packages build && echo \"using $(cmake)\"'"
+    stand_ins = {"cmake": "echo cmake version 3.25.1", "micromamba": MICROMAMBA, "pip3": ""}
+    with Script(sandbox.workdir, ["sh", "-c", f"{install}; {install}"], False, stand_ins) as script:
+        script.wait_for(expected, 2)
+        download, = (script.folder / "downloads").read_text().splitlines()
+        assert download.endswith(" -c conda-forge cmake=4.4"), download
 
 
 def stage_shows_the_latest_counter(sandbox):
@@ -110,4 +131,6 @@ if __name__ == "__main__":
         "quickstart_on_a_terminal": functools.partial(quickstart_shows_each_phase, True),
         "quickstart_in_a_pipe": functools.partial(quickstart_shows_each_phase, False),
         "failure_of_apt_is_shown": failure_of_apt_is_shown,
+        "old_cmake_is_replaced": functools.partial(old_cmake_is_replaced, "4.4.0", "using cmake 4.4.0"),
+        "old_download_is_reported": functools.partial(old_cmake_is_replaced, "4.3.9", "error: still .*cmake"),
         "stage_shows_the_latest_counter": stage_shows_the_latest_counter}))
