@@ -39,10 +39,18 @@ share_compiler_cache() {
   mount --bind "$folder" "$root/root/.cache/ccache"
   ccache --show-config | sed -n '/^(default)/d; / cache_dir = /d; s/^([^)]*) //p' \
     >"$root/root/.config/ccache/ccache.conf"
+  # Each run installs GCC again, which changes the time of its files.
+  echo 'compiler_check = %compiler% -dumpfullversion' >>"$root/root/.config/ccache/ccache.conf"
   # Every source includes the C library's headers, so with a later update of them nothing is found in the
   # cache. If the mirror no longer has this machine's version, apt takes the newest.
   dpkg-query -W -f "Package: src:\${source:Package}\nPin: version \${Version}\nPin-Priority: 990\n\n" \
     libc6-dev >"$root/etc/apt/preferences.d/as-outside"
+}
+
+# A mirror of PyPI or conda-forge may use a private CA, and installing ca-certificates rewrites the bundle.
+share_private_authorities() {
+  local folder=/usr/local/share/ca-certificates
+  [ ! -d "$folder" ] || cp -rLT "$folder" "$root$folder"
 }
 
 # The tests need what a booted system or a container engine provides, but no package does.
@@ -57,6 +65,7 @@ empty_debian "$root" "$suite"
 mount --rbind "$root" "$root" # In a chroot, `unshare --mount` requires the root to be a mount point.
 clone
 share_compiler_cache
+share_private_authorities
 # With the same warning flags as outside, because the compiler cache would find nothing otherwise.
 enter=(chroot "$root" "${clean_environment[@]}" "ORBITMQ_WERROR=${ORBITMQ_WERROR:-}")
 if [ "${#mode[@]}" -eq 0 ]; then

@@ -33,6 +33,7 @@ WORK = BUILD / "podman"
 ARCHIVE = WORK / "image.tar"
 IMAGE = read_compose("compose.yaml")["services"]["broker"]["image"].partition(":-")[2].rstrip("}")
 PACKAGES = ("podman", "crun", "netavark", "aardvark-dns", "nftables", "docker-compose", "curl")
+PRIVATE_AUTHORITIES = pathlib.Path("/usr/local/share/ca-certificates")
 BUILD_SECONDS = 40 * 60
 ANONYMOUS = ("-e", "ORBITMQ_SET_ALLOW_ANONYMOUS=true")
 SECURED = "compose.replicas.yaml:compose.secured.yaml"
@@ -44,6 +45,8 @@ def build_from_source(scratch):
     run("unshare", "--mount", MACHINE, "base", WORK / "base", timeout=BUILD_SECONDS)
     base = run(*buildah, "from", "scratch").strip()
     run(*buildah, "add", base, WORK / "base", "/")
+    if PRIVATE_AUTHORITIES.is_dir():  # A mirror of PyPI or conda-forge may need them.
+        run(*buildah, "add", base, PRIVATE_AUTHORITIES, PRIVATE_AUTHORITIES)
     run(*buildah, "commit", "--rm", base, "base")
     run("git", "clone", "-q", DISTRIBUTION.parent, scratch / "clone")
     subprocess.run([*buildah, "bud", "--isolation", "chroot", "--format", "docker", "--build-arg",

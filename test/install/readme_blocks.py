@@ -6,9 +6,9 @@ usage: readme_blocks.py WORD...   runs the blocks; the WORDs are a command prefi
                                   the project at the same path (see bare_debian.sh)
        readme_blocks.py           only checks that every block has an action
 
-Each section starts in the project directory. An `sh` block is run. Any other block that follows a line ending
-in "`NAME`:" is saved as that file. Diagrams are ignored. An HTML comment above a block selects another
-action:
+Each section starts in the project directory, and a change to PATH lasts for all later blocks. An `sh` block
+is run. Any other block that follows a line ending in "`NAME`:" is saved as that file. Diagrams are ignored.
+An HTML comment above a block selects another action:
 
     <!-- test: online -->                 needs the network; later blocks run in a network namespace, where
                                           the default ports are free
@@ -24,6 +24,7 @@ import ctypes
 import os
 import pathlib
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -94,21 +95,24 @@ def blocks_of(text):
 
 
 class Reader:
-    """Executes blocks in order, and tracks the working directory and the running servers."""
+    """Executes blocks in order, and tracks the working directory, PATH and the running servers."""
 
     def __init__(self, words):
         self.words = words
         self.section = None
         self.folder = PROJECT
+        self.path = None
         self.online = True
         self.servers = []
 
     def start(self, text):
         """Runs the lines of a block in a shell, and stops at the first one that fails."""
         script = "".join(f"{line}\n[ $? = 0 ] || exit 1\n" for line in text.splitlines())
+        if self.path:
+            script = f"PATH={shlex.quote(self.path)}\n{script}"
         # Line-buffer the output, as on a terminal.
         return Process(*self.words, "stdbuf", "-oL", "bash", "-c",
-                       f"cd '{self.folder}'\n{script}echo \"{DONE}$PWD\"")
+                       f"cd '{self.folder}'\n{script}echo \"{DONE}$PWD with PATH=$PATH\"")
 
     def follow(self, block):
         """Executes one block. Raises AssertionError if it fails."""
@@ -131,7 +135,7 @@ class Reader:
             if block.action == "Enter":
                 process.stdin.write("\n")
                 process.stdin.flush()
-            self.folder = process.wait_for(f"^{DONE}(.*)", BLOCK_SECONDS)[1]
+            self.folder, self.path = process.wait_for(f"^{DONE}(.*) with PATH=(.*)", BLOCK_SECONDS).groups()
         finally:
             print("\n".join("    " + line for line in process.lines[-LINES_SHOWN:]))
             if process not in self.servers:
