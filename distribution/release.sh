@@ -74,13 +74,13 @@ configure() {
   cmake --preset package -B "$@" "${cmake_arguments[@]}"
 }
 
-# build_tarball ARCHITECTURE
+# build_tarball ARCHITECTURE [PACK_ARGUMENT...]
 build_tarball() {
   local build=$PWD/build/tarball-$1 tarball
   distribution/release/toolchain.py "$1" "$build"
   configure "$build" --toolchain "$build/toolchain/toolchain.cmake"
   cmake --build "$build" --target server tools sdk rocketmq
-  tarball=$(distribution/release/pack.py "$build" build/dist)
+  tarball=$(distribution/release/pack.py "$build" build/dist "${@:2}")
   mkdir "$scratch/$1"
   tar -xzf "$tarball" -C "$scratch/$1" --strip-components=1
   distribution/release/smoke_test.sh "$scratch/$1/bin" "$scratch/$1/data" "$build/toolchain/run"
@@ -141,8 +141,9 @@ helm package distribution/helm/orbitmq --destination "$staged"
 # An incremental build would miss the libraries' updates.
 rm -rf build/package build/tarball-{amd64,arm64}
 configure build/package
+build_tarball amd64 --debian-build build/package
+build_tarball arm64
 for architecture in amd64 arm64; do
-  build_tarball "$architecture"
   cp "build/dist/orbitmq-$version-linux-$architecture".{tar.gz,cdx.json} "$staged"
   distribution/release/image.sh "build/dist/image-$architecture" "$architecture" "$version" \
     "$staged/orbitmq-$version-image-$architecture.tar"

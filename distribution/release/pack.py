@@ -11,16 +11,16 @@ import gzip
 import json
 import os
 import pathlib
-import platform
 import re
 import shutil
-import subprocess
 import sys
 import tarfile
 import tempfile
 import time
 
+import cxx_runtime
 import sbom
+from cxx_runtime import cache_value, run
 
 # By ELF machine number: Debian's name for the architecture, its library directory, and the dynamic loader.
 ARCHITECTURES = {62: ("amd64", "x86_64-linux-gnu", "lib64/ld-linux-x86-64.so.2"),
@@ -29,7 +29,7 @@ PROGRAMS = ("mqadmin", "mqbroker", "mqcontroller", "mqnamesrv", "mqperf", "mqsto
 ENTRY_POINT = "orbitmq-entrypoint"
 PROGRAM_RUN_PATH = "$ORIGIN/../lib/orbitmq:$ORIGIN/../lib/orbitmq/runtime"
 # A process must have one C++ runtime, so these keep their names, and only the programs use the bundled copy.
-CXX_RUNTIME = ("libstdc++.so.6", "libgcc_s.so.1")
+CXX_RUNTIME = tuple(cxx_runtime.LINKED_AS)
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 DOCUMENTS = "share/doc/OrbitMQ"
 # Header-only, static and embedded libraries, which the programs' ELF dependencies do not reveal.
@@ -43,20 +43,13 @@ IMAGE_FILES = {
 }
 
 
-def run(*command):
-    result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
-    if result.returncode != 0:
-        sys.exit(f"error: {' '.join(map(str, command))} exited with {result.returncode}")
-    return result.stdout
-
-
 def needed(path):
     return run("patchelf", "--print-needed", path).split()
 
 
 def bundled_name(soname):
     """Returns a name that cannot satisfy another library's dependency on the host's copy."""
-    return soname if soname in CXX_RUNTIME else soname.replace(".so", "-orbitmq.so", 1)
+    return soname.replace(".so", "-orbitmq.so", 1)
 
 
 def copy(source, target):
@@ -64,16 +57,12 @@ def copy(source, target):
     shutil.copy(source, target)
 
 
-def cache_value(build, name):
-    return re.search(rf"^{name}:\w+=(.*)$", (build / "CMakeCache.txt").read_text(), re.M).group(1)
-
-
 class Libraries:
-    """The libraries that a build was linked against: the host's, or those that toolchain.py has provided."""
+    """The libraries that a build was linked against: those that toolchain.py has provided, or else the host's
+    with the compiler's C++ runtime."""
 
     def __init__(self, build, triplet):
-        system = platform.freedesktop_os_release()
-        distro = f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}"
+        distro = cxx_runtime.distro()
         status = pathlib.Path("/var/lib/dpkg/status").read_text(errors="replace")
         records = [dict(re.findall(r"^(\w+): (.*)$", text, re.M)) for text in status.split("\n\n")]
         native = ("all", run("dpkg", "--print-architecture").strip())
@@ -91,6 +80,8 @@ class Libraries:
         for listing in pathlib.Path("/var/lib/dpkg/info").glob("*.list"):
             for path, soname in pattern.findall(listing.read_text(errors="replace")):
                 self.paths[soname], self.owners[soname] = path, self.host_packages[listing.stem.split(":")[0]]
+        for soname, library in cxx_runtime.of_build(build).items():
+            self.paths[soname], self.owners[soname] = library
 
     def is_glibc(self, soname):
         return soname in self.owners and self.owners[soname].name == "libc6"
@@ -129,7 +120,7 @@ def install(build, prefix, with_sdk):
         copy(path, prefix / "share/orbitmq/container" / path.name)
 
 
-def bundle(prefix, libraries):
+def bundle(build, prefix, libraries):
     """Copies all libraries except glibc into the installation, and makes its ELF files load those copies.
 
     Returns their original names.
@@ -141,8 +132,10 @@ def bundle(prefix, libraries):
     roots = [path for path in run_paths if not path.name.startswith("liborbitmq_testing")]
     sonames = {name for name in libraries.dependencies(roots) if not libraries.is_glibc(name)}
     for soname in sonames:
-        directory = "lib/orbitmq/runtime" if soname in CXX_RUNTIME else "lib/orbitmq"
-        target = prefix / directory / bundled_name(soname)
+        if soname in CXX_RUNTIME:
+            cxx_runtime.copy(build, libraries.paths[soname], prefix / "lib/orbitmq/runtime" / soname)
+            continue
+        target = prefix / "lib/orbitmq" / bundled_name(soname)
         copy(libraries.paths[soname], target)
         run("patchelf", "--set-soname", target.name, target)
         run_paths[target] = "$ORIGIN"
@@ -195,28 +188,36 @@ def write_tarball(prefix, tarball, timestamp):
             archive.add(prefix, tarball.name.removesuffix(".tar.gz"), filter=normalized)
 
 
-def sbom_components(build, libraries, bundled):
+def sbom_components(build, libraries, bundled, debian_build):
     everywhere = ("tarball", "image", "deb")
     artifacts = {libraries.owners[soname]: ("tarball", "image") for soname in bundled}
     artifacts |= {libraries.owners["libc.so.6"]: ("image",),
                   libraries.host_packages[CERTIFICATES]: ("image",)}
     artifacts |= {libraries.host_packages[name]: everywhere for name in COMPILED_IN}
+    if debian_build:
+        # Two installations of one package differ in the path of the licence.
+        listed = {package.purl: package for package in artifacts}
+        for _, package in cxx_runtime.of_build(debian_build).values():
+            package = listed.get(package.purl, package)
+            artifacts[package] = (*artifacts.get(package, ()), "deb")
     script = pathlib.Path(cache_value(build, "ORBITMQ_CHART_JS"))
     scripts = sbom.script_libraries(script, everywhere)
     if not scripts:
         sys.exit(f"error: {script} has no licence banner for the SBOM; build with Debian's libjs-chart.js")
-    return [sbom.packaged_library(package, artifacts[package]) for package in sorted(artifacts)] + scripts
+    packages = sorted(artifacts, key=lambda package: (package.name, package.purl))
+    return [sbom.packaged_library(package, artifacts[package]) for package in packages] + scripts
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--image-only", action="store_true",
                         help="write only the image's build context, which needs no SDK")
+    parser.add_argument("--debian-build", type=pathlib.Path, metavar="DIRECTORY",
+                        help="the build of the Debian packages, whose C++ runtime the SBOM then lists too")
     parser.add_argument("build", type=pathlib.Path, help="the build directory")
     parser.add_argument("output", type=pathlib.Path, help="the directory to write to")
     args = parser.parse_args()
-    if not shutil.which("patchelf"):
-        sys.exit("error: patchelf is missing; run: apt-get install patchelf")
+    cxx_runtime.require_patchelf()
     epoch = os.environ.get("SOURCE_DATE_EPOCH")
     if epoch and not epoch.isdecimal():
         sys.exit(f"error: SOURCE_DATE_EPOCH must be a number of seconds since 1970, not '{epoch}'")
@@ -233,7 +234,7 @@ def main():
             sys.exit("error: only amd64 and arm64 builds can be packed")
         architecture, triplet, loader = ARCHITECTURES[machine]
         libraries = Libraries(args.build, triplet)
-        bundled = bundle(prefix, libraries)
+        bundled = bundle(args.build, prefix, libraries)
         context = args.output / f"image-{architecture}"
         write_image_context(args.build, prefix, libraries, bundled, triplet, loader, context)
         if args.image_only:
@@ -244,7 +245,7 @@ def main():
         installer = pathlib.Path(shutil.copy(SOURCE / "distribution/release/install.sh", prefix))
         installer.write_text(installer.read_text().replace("@NAME@", name))
         write_tarball(prefix, tarball, timestamp)
-        components = sbom_components(args.build, libraries, bundled)
+        components = sbom_components(args.build, libraries, bundled, args.debian_build)
         (args.output / f"{name}.cdx.json").write_text(sbom.document(version, timestamp, components))
     print(tarball)
 

@@ -50,7 +50,9 @@ def debian_package(record, licence_file, distro):
 def conda_package(record, project, licence_file):
     """Returns the Package for a record from a conda-meta directory."""
     name, version = record["name"], record["version"]
-    purl = f"pkg:conda/{name}@{version}?build={record['build']}&channel=conda-forge&subdir={record['subdir']}"
+    # Conda's clients write the field "channel" in different forms, but the URL ends in CHANNEL/SUBDIR/FILE.
+    channel = record["url"].split("/")[-3]
+    purl = f"pkg:conda/{name}@{version}?build={record['build']}&channel={channel}&subdir={record['subdir']}"
     return Package(name, version, project, purl, licence_file)
 
 

@@ -46,8 +46,10 @@ application_builds() {
   inside "$root" apt-get install -y --no-install-recommends g++ pkg-config || return 1
   cp "$source/example/order_service.cc" "$root/srv/" || return 1
   # shellcheck disable=SC2016 # Expanded inside the chroot.
-  inside "$root" sh -c 'cd /srv && g++ -std=c++20 order_service.cc -o service \
-    $(pkg-config --cflags --libs orbitmq-client)'
+  inside "$root" sh -c 'cd /srv && runtime=$(echo /usr/lib/liborbitmq[0-9]*) &&
+    g++ -std=c++20 order_service.cc -o service $(pkg-config --cflags --libs orbitmq-client) \
+      $runtime/libstdc++.so.6 -Wl,-rpath,$runtime && ldd -r service >loaded 2>&1 &&
+    ! grep -E "not found|undefined" loaded'
 }
 
 cluster_stops() {

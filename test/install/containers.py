@@ -108,7 +108,8 @@ def in_background(function, *args):
 def pack(build, output, **options):
     """Returns the tarball's path."""
     environment = os.environ | {"SOURCE_DATE_EPOCH": "1700000000"}
-    printed = run(DISTRIBUTION / "release/pack.py", build, output, env=environment, **options)
+    printed = run(DISTRIBUTION / "release/pack.py", build, output, "--debian-build", build, env=environment,
+                  **options)
     return pathlib.Path(printed.strip())
 
 

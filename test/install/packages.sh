@@ -56,6 +56,46 @@ has_files() {
   for path in "$@"; do [ -e "$root/$path" ] || { echo "missing: $path"; return 1; }; done
 }
 
+# The programs run where only Debian's C++ runtime is installed, because they load that of their own package.
+has_own_runtime() {
+  local package=$1 program soname
+  for program in "${@:2}"; do
+    "$here/stock_runtime.sh" "$root/usr/bin/$program" --version || return 1
+    for soname in libstdc++.so.6 libgcc_s.so.1; do
+      ldd "$root/usr/bin/$program" | grep -F "=> $root/usr/bin/../lib/$package/$soname " || return 1
+    done
+  done
+}
+
+runtimes_have_notices() {
+  local runtime package
+  for runtime in "$root"/usr/lib/*/libstdc++.so.6 "$root"/usr/lib/*/libgcc_s.so.1; do
+    package=$(basename "$(dirname "$runtime")")
+    grep -F "contains ${runtime##*/} from pkg:" "$root/usr/share/doc/$package/copyright" || return 1
+    grep -i "RUNTIME LIBRARY EXCEPTION" "$root/usr/share/doc/$package/copyright" || return 1
+  done
+}
+
+libraries_use_the_runtime_of_their_process() {
+  readelf --dynamic "$root"/usr/lib/lib*.so >"$scratch/dynamic" && ! grep -E 'R(UN)?PATH' "$scratch/dynamic"
+}
+
+# Runs the command of docs/getting-started/install.md with Debian's compiler. A scratch root needs other paths
+# than /usr.
+application_links_the_packaged_runtime() {
+  local command
+  command=$(sed -n '/^RUNTIME=\/usr/,/^```/p' "$here/../../docs/getting-started/install.md" | grep -v '^```')
+  cp "$here/consumer/own_names.cc" "$scratch/app.cc" || return 1
+  (cd "$scratch" && PKG_CONFIG_PATH=$root/usr/lib/pkgconfig "$here/stock_runtime.sh" \
+    sh -exc "${command/=\/usr/=$root/usr}") || return 1
+  "$here/stock_runtime.sh" env "LD_LIBRARY_PATH=$root/usr/lib" "$scratch/app"
+}
+
+python_loads_the_c_api() {
+  "$here/stock_runtime.sh" env "LD_LIBRARY_PATH=$root/usr/lib/liborbitmq-rocketmq" \
+    python3 -c "import ctypes; ctypes.CDLL('$root/usr/lib/librocketmq.so')"
+}
+
 serves() {
   local namesrv
   "$root/usr/bin/mqcluster" start standalone --dir "$scratch/cluster" || return 1
@@ -192,6 +232,14 @@ check "library and headers" has_files usr/lib/liborbitmq.so usr/include/orbitmq/
 check "the library can coexist with other releases" library_can_coexist_with_other_releases
 check "C API" has_files usr/lib/librocketmq.so usr/include/rocketmq/CProducer.h \
   usr/lib/pkgconfig/rocketmq.pc usr/lib/librocketmq.a usr/include/rocketmq/DefaultMQProducer.h
+check "the servers have their C++ runtime" has_own_runtime orbitmq-server mqbroker mqnamesrv mqcontroller
+check "the tools have their C++ runtime" has_own_runtime orbitmq-tools mqadmin mqstore mqperf
+check "the programs work without the compiler's libraries" "$here/stock_runtime.sh" \
+  "$here/../../distribution/release/smoke_test.sh" "$root/usr/bin" "$scratch/data"
+check "each C++ runtime has its licence" runtimes_have_notices
+check "the libraries use the C++ runtime of their process" libraries_use_the_runtime_of_their_process
+check "Debian's compiler links an application" application_links_the_packaged_runtime
+check "Debian's Python loads the C API" python_loads_the_c_api
 check "configuration of the package" "$root/usr/bin/mqbroker" -c "$root/etc/orbitmq/broker-a.conf" -m
 check "configuration of the controller" "$root/usr/bin/mqcontroller" -c "$root/etc/orbitmq/controller.conf" \
   --strict -p

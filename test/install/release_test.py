@@ -22,14 +22,15 @@ import yaml
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 import chart
+import runtime_cases
 from containers import (DISTRIBUTION, HOST, WAIT_SECONDS, Container, Image, Network, PublishedPort, Spec,
                         check_console_login, expect_failure, fetch, own_namespaces, pack, run)
-from harness import Sandbox, case, run_in_order, until
+from harness import CASES, Sandbox, case, run_in_order, until
 from harness.certificates import make_certificates
 from pods import Pod, contents
 
 HERE = pathlib.Path(__file__).resolve().parent
-GLIBC = ("libc.so.6", "libm.so.6", "libpthread.so.0", "libresolv.so.2")
+GLIBC = ("libc.so.6", "libdl.so.2", "libm.so.6", "libpthread.so.0", "libresolv.so.2")
 
 
 class Fixture:
@@ -224,12 +225,13 @@ def image_can_use_object_storage(fixture):
 
 
 def debian_versions(libraries):
-    """Returns the version of each Debian package that these files were copied from."""
+    """Returns the version of each Debian package that these files, except the C++ runtime, came from."""
     directory = "lib/" + run("g++", "-print-multiarch").strip()
     # One search is much faster than one for each file.
     owners = {line.rpartition(directory + "/")[2]: line.partition(": ")[0]
               for line in run("dpkg-query", "-S", f"*/{directory}/*.so*").splitlines()}
-    packages = {owners[path.name.replace("-orbitmq", "")] for path in libraries}
+    packages = {owners[path.name.replace("-orbitmq", "")] for path in libraries
+                if path.name not in runtime_cases.SONAMES}
     lines = run("dpkg-query", "-W", "-f", "${Package} ${Version}\n", *packages).splitlines()
     return dict(line.split() for line in lines)
 
@@ -585,7 +587,8 @@ def main():
         chart.provide_helm(build / "helm")
 
     scratch = own_namespaces(build, download)
-    return run_in_order(lambda _: [Fixture(build, scratch)], names=sys.argv[2:])
+    return run_in_order(lambda _: [Fixture(build, scratch)], names=sys.argv[2:],
+                        cases=[*CASES, *runtime_cases.CASES])
 
 
 if __name__ == "__main__":

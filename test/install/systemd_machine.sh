@@ -28,8 +28,10 @@ install_files() {
   local root=$1 bin=$2 distribution=$here/../../distribution
   install -D -t "$root/usr/bin" "$bin"/{mqadmin,mqbroker,mqnamesrv,mqstore}
   ldd "$root"/usr/bin/* |
-    awk '$2 == "=>" && $1 !~ /^lib[cm]\.so/ { print $3 }' | sort -u |
+    awk '$2 == "=>" && $1 !~ /^lib(c|m|dl|stdc\+\+|gcc_s)\.so/ { print $3 }' | sort -u |
     xargs install -D -t "$root/usr/lib"
+  mkdir -p "$root/usr/share/doc/orbitmq-server"
+  "$distribution/release/cxx_runtime.py" "$bin/.." "$root/usr" orbitmq-server
   install -D -m 644 -t "$root/usr/lib/systemd/system" "$distribution"/systemd/*.service
   install -D -m 644 -t "$root/usr/share/orbitmq/conf" "$distribution"/conf/*.conf
   install -D -m 644 "$distribution/systemd/sysusers.conf" "$root/usr/lib/sysusers.d/orbitmq.conf"
