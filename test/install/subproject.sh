@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Checks that add_subdirectory and FetchContent build only the SDK and leave the parent project (parent/)
-# alone. The SDK is not compiled again: the test checks that the subproject's compiler commands equal those of
+# alone. The SDK is not compiled again: the test checks that the subproject's compiler commands match those of
 # BUILD_DIR, and then takes the objects from there.
 # usage: subproject.sh BUILD_DIR BUILD_TYPE VERSION
 set -euo pipefail
@@ -43,6 +43,11 @@ adds_no_flags() {
   ! grep -E -e ' -[Wf]' -e " -I$source " "$scratch/app-command"
 }
 
+needs_only_cpp20() {
+  ninja -C "$scratch/$1" -t commands all | grep -oE -e '-std=[^ ]+' >"$scratch/standards" || return 1
+  grep -x -e '-std=c++20' "$scratch/standards" && ! grep -v '++20$' "$scratch/standards"
+}
+
 adds_no_files() {
   ! find "$scratch/$1" -name 'CPack*' -o -name compile_commands.json -o -name CTestTestfile.cmake | grep . ||
     return 1
@@ -57,11 +62,11 @@ rejects_servers() {
 }
 
 # compiler_commands TREE: the commands for the SDK, with BUILD_DIR's paths. A parent project chooses its own
-# hardening, so those flags are left out.
+# hardening, and only a build with the servers uses C++23, so those flags are left out.
 compiler_commands() {
   grep '"command":' "$1/compile_commands.json" | grep -v /install/parent/ |
     sed "s|$1/orbitmq/|$build/|g; s| -o orbitmq/| -o |" |
-    sed -E 's/ -fstack-[a-z-]+| -[UD]_FORTIFY_SOURCE(=2)?//g' | sort
+    sed -E 's/ -fstack-[a-z-]+| -[UD]_FORTIFY_SOURCE(=2)?| -std=c\+\+2[03]//g' | sort
 }
 
 compiles_like_the_main_build() {
@@ -100,6 +105,7 @@ for mechanism in add_subdirectory FetchContent; do
   check "$mechanism: changes no variable, and needs no server dependencies" configures_alone "$mechanism"
   check "$mechanism: builds only the SDK" builds_only_the_sdk "$mechanism"
   check "$mechanism: adds no flags" adds_no_flags "$mechanism"
+  check "$mechanism: needs only C++20" needs_only_cpp20 "$mechanism"
   check "$mechanism: adds no files or install rules" adds_no_files "$mechanism"
 done
 check "a subproject cannot build the servers" rejects_servers

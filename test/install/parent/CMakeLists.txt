@@ -19,6 +19,7 @@ function(list_variables result)
   list(FILTER names EXCLUDE REGEX "ORBITMQ_|^OrbitMQ_|^orbitmq_")
   list(FILTER names EXCLUDE REGEX "^(OPENSSL_|ZLIB_|RapidJSON_|PKG_CONFIG_|pkgcfg_lib__OPENSSL_)")
   list(REMOVE_ITEM names CMAKE_HAVE_LIBC_PTHREAD prefix_result)
+  list(REMOVE_ITEM names CMAKE_ERROR_DEPRECATED CMAKE_WARN_DEPRECATED)  # CMake 4.4 warns if they are read.
   if(ORBITMQ_INSTALL)
     list(FILTER names EXCLUDE REGEX "^CMAKE_INSTALL_[A-Z]+DIR$")
   endif()
