@@ -21,21 +21,24 @@ import sys
 
 sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "test"))
 
+import cxx_runtime
 import sbom
 from harness.downloads import DebianMirror, install_from_conda
 
 DEBIAN_CODENAME, DEBIAN_DISTRO = "bookworm", "debian-12"
-# By architecture: the GNU triplet, the command that precedes the loader, and conda-forge's packages. The SDK
-# needs a C++ runtime as new as the compiler's, so an older compiler suits more hosts.
+# By architecture: the GNU triplet, the command that precedes the loader, and conda-forge's packages.
 TARGETS = {
     "amd64": ("x86_64-conda-linux-gnu", [], [
-        "gxx_impl_linux-64=12.4.0=h3ff227c_2", "libstdcxx=12.4.0=h8f9b012_2",
-        "binutils_impl_linux-64=2.40=ha1999f0_7", "sysroot_linux-64=2.28=h4ee821c_9"]),
+        "gxx_impl_linux-64=16.2.0=h0d273dc_7", "libstdcxx=16.2.0=h934c35e_7",
+        "binutils_impl_linux-64=2.46.1=default_hfdba357_103", "sysroot_linux-64=2.28=h4ee821c_9"]),
     "arm64": ("aarch64-conda-linux-gnu", ["qemu-aarch64"], [
-        "gxx_impl_linux-aarch64=14.3.0=h584b346_18", "sysroot_linux-aarch64=2.28=h585391f_9",
+        "gxx_impl_linux-aarch64=16.2.0", "sysroot_linux-aarch64=2.28=h585391f_9",
         "binutils_impl_linux-aarch64=2.45.1=default_hc5fa074_102"]),
 }
 HARDENING = "-fstack-protector-strong -fstack-clash-protection -D_FORTIFY_SOURCE=2"
+# The sources were written for the defaults of Debian 12's GCC and CMake. Without -fpermissive, a sloppy
+# configure check would fail to compile, and silently disable a feature.
+C_DIALECT, CXX_DIALECT, CMAKE_POLICIES = "-std=gnu17 -fpermissive", "-std=gnu++17", "3.5"
 
 # The libraries are installed into the compiler's sysroot as /usr, so none of them records a path of the build
 # machine. Some makefiles ignore DESTDIR in the environment, and would overwrite the host's files.
@@ -69,12 +72,17 @@ RECIPES = {
     "gflags": "with_cmake -DBUILD_gflags_nothreads_LIB=OFF -DREGISTER_INSTALL_PREFIX=OFF",
     "fmtlib": "with_cmake -DFMT_DOC=OFF -DFMT_TEST=OFF",
     "spdlog": "with_cmake -DSPDLOG_FMT_EXTERNAL=ON -DSPDLOG_BUILD_EXAMPLE=OFF",
-    "yaml-cpp": "with_cmake -DYAML_CPP_BUILD_TESTS=OFF -DYAML_CPP_BUILD_TOOLS=OFF",
+    # It expects other standard headers to include <cstdint>.
+    "yaml-cpp": """
+        CXXFLAGS+=" -include cstdint"
+        with_cmake -DYAML_CPP_BUILD_TESTS=OFF -DYAML_CPP_BUILD_TOOLS=OFF""",
     "nghttp2": "with_cmake -DENABLE_LIB_ONLY=ON -DENABLE_DOC=OFF",
     # The controller replaces the library's I/O, so libuv is not needed.
     "raft": "with_autotools --disable-uv --disable-lz4 --disable-fixture",
     # jemalloc fails on a kernel with larger pages than it was built for, and RHEL 8 uses 64 KiB on arm64.
+    # It calls an internal function of libstdc++, which <new> does not declare.
     "jemalloc": """
+        sed -i 's/std::__throw_bad_alloc()/throw std::bad_alloc()/' src/jemalloc_cpp.cpp
         autoconf
         [ "$ARCHITECTURE" = amd64 ] && page_bits=12 || page_bits=16
         ./configure --prefix=/usr --host="$TRIPLET" --with-version=VERSION --with-lg-page=$page_bits \\
@@ -106,12 +114,9 @@ class Toolchain:
         install_from_conda(self.conda, *self.conda_packages)
         # This file only adds the conda prefix to every run path.
         next(self.conda.glob("lib/gcc/*/*/specs")).unlink()
-        records = [json.loads(path.read_text()) for path in self.conda.glob("conda-meta/*.json")]
-        for soname in ("libstdc++.so.6", "libgcc_s.so.1"):
-            path = pathlib.Path(output(f"{self.triplet}-g++", f"-print-file-name={soname}")).resolve()
-            owner, = (record for record in records if str(path.relative_to(self.conda)) in record["files"])
-            licence = self.conda / "share/licenses/gcc/RUNTIME.LIBRARY.EXCEPTION"
-            self.keep(path, soname, sbom.conda_package(owner, "gcc", licence))
+        compiler = f"{self.conda}/bin/{self.triplet}-g++"
+        for soname, (path, package) in cxx_runtime.of_compiler([compiler]).items():
+            self.keep(path, soname, package)
 
     def keep(self, path, soname, package):
         stripped = self.directory / "lib" / soname
@@ -159,7 +164,8 @@ set(ORBITMQ_HAVE_GOLD OFF)
         tools = {"CC": "gcc", "CXX": "g++", "AR": "ar", "RANLIB": "ranlib", "NM": "nm"}
         return {
             **{variable: f"{self.triplet}-{tool}" for variable, tool in tools.items()},
-            **dict.fromkeys(("CFLAGS", "CXXFLAGS"), f"-O2 {HARDENING}"), "LDFLAGS": "-Wl,-z,relro,-z,now",
+            "CFLAGS": f"-O2 {C_DIALECT} {HARDENING}", "CXXFLAGS": f"-O2 {CXX_DIALECT} {HARDENING}",
+            "LDFLAGS": "-Wl,-z,relro,-z,now", "CMAKE_POLICY_VERSION_MINIMUM": CMAKE_POLICIES,
             **dict.fromkeys(("DESTDIR", "PKG_CONFIG_SYSROOT_DIR"), str(self.sysroot)),
             "PKG_CONFIG_LIBDIR": f"{self.sysroot}/usr/lib/pkgconfig", "PATH": os.environ["PATH"],
             "MAKEFLAGS": f"-j{len(os.sched_getaffinity(0))}", "SOURCE_DATE_EPOCH": "1",
