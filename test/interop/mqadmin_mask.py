@@ -22,7 +22,7 @@ KINDS = (
     ('MS', r'\b1[789]\d{11}\b|\b20\d{12}(?:\d{3})?\b'),
     ('CRC', r'__CRC32#=\d{10}'),
     ('INSTANCE', r'\breceiver-\d+-\d+'),
-    ('LAMBDA', r'\$\$Lambda\$\d+/0x[0-9a-f]+'),
+    ('LAMBDA', r'\$\$Lambda/0x[0-9a-f]+'),
     ('SPENT', r'\bspentTimeMills=\d+'),
     ('COUNTER', r'"counter":\d+'),
     ('UPTIME', r'\[ \d+ days, \d+ hours, \d+ minutes, \d+ seconds \]'),

@@ -6,6 +6,7 @@ import os
 import queue
 import sys
 import threading
+import warnings
 
 WAIT_SECONDS = 60
 # Set at the end of the file. The suite imports this module for its list of cases, without the binding.
@@ -143,7 +144,9 @@ def fork():
     """A worker of a preforking server restarts the producer that it inherits."""
     producer = started(client.Producer(topic))
     producer.send_sync(message('before'))
-    child = os.fork()
+    # Python warns about a fork while other threads run, which is what this case tests.
+    with warnings.catch_warnings(action='ignore', category=DeprecationWarning):
+        child = os.fork()
     if child == 0:
         producer.shutdown()
         producer.start()
