@@ -267,12 +267,18 @@ def missing_topic(fixture):
     fixture.finish(fixture.begin('simple'), keys)
 
 
+def tls_endpoint(language, address):
+    """The Node.js client sends the host as the TLS server name, and Node.js rejects an IP address there."""
+    return address.replace('127.0.0.1', 'localhost') if language == 'nodejs' else address
+
+
 def other_transport(fixture):
     """Java uses plain text instead of TLS. The others use TLS and verify the configured certificate."""
     fixture.create()
-    tls = 'off' if fixture.language == 'java' else 'on'
-    keys = fixture.send('m', 1, tls=tls)
-    fixture.finish(fixture.begin('simple', tls=tls), keys)
+    options = {'tls': 'off' if fixture.language == 'java' else 'on',
+               'endpoint': tls_endpoint(fixture.language, fixture.target.address)}
+    keys = fixture.send('m', 1, **options)
+    fixture.finish(fixture.begin('simple', **options), keys)
 
 
 def denied(fixture, command, user, errors):

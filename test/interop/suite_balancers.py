@@ -16,7 +16,7 @@ import time
 
 from harness import check, free_ports, replicas, until, wire
 from interop import balancers, elected, popping, suite_grpc
-from interop.grpc_scenarios import GrpcFixture, other_transport
+from interop.grpc_scenarios import GrpcFixture, other_transport, tls_endpoint
 from interop.pop_fixture import QUEUES, await_events, keys_of
 from interop.popping import TIMEOUT_SECONDS
 from interop.suite_access_control import Secured
@@ -130,8 +130,9 @@ class Traffic:
         self.producers, self.consumers, self.fifo_before_release = {}, {}, {}
 
     def begin(self, language, command, topic, **values):
+        endpoint = tls_endpoint(language, self.balancer.address)
         return self.clients[language].ready().begin(
-            'grpc-' + command, endpoint=self.balancer.address, topic=topic, **CLIENT_OPTIONS, **values)
+            'grpc-' + command, endpoint=endpoint, topic=topic, **CLIENT_OPTIONS, **values)
 
     def create(self, topic):
         def in_all_groups():
