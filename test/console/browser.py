@@ -34,7 +34,7 @@ def fetch_axe(directory):
                     "mvn",
                     "-B",
                     "-q",
-                    "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy",
+                    "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy",
                     f"-Dartifact={AXE_ARTIFACT}",
                     f"-DoutputDirectory={directory}",
                 ],
