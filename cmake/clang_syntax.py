@@ -98,12 +98,13 @@ def headers_of(files, words):
     seen, waiting = set(), list(files)
     while waiting:
         source = waiting.pop()
-        for quote, name in re.findall(r'^#include ([<"])([^>"]+)', source.read_text(), re.MULTILINE):
-            if TEXTUAL.search(name):
+        for quote, name in re.findall(r'^# *include ([<"])([^>"]+)', source.read_text(), re.MULTILINE):
+            if TEXTUAL.search(name) or source.parent.name == "openssl" and not name.startswith("openssl/"):
                 continue
             searched = [source.parent, *folders] if quote == '"' else folders
             header = next((folder / name for folder in searched if (folder / name).is_file()), None)
-            if quote == '"' and header is not None and header not in seen:
+            # OpenSSL's headers have `#pragma once`, so each that they share needs a submodule too.
+            if (quote == '"' or name.startswith("openssl/")) and header is not None and header not in seen:
                 waiting.append(header)
             seen.add(header)
     return sorted(seen - {None})

@@ -30,10 +30,12 @@ void Inspect(const pb::SendMessageRequest& request) {
     if (!produced.ok()) continue;
     ORBITMQ_CHECK(!FindProperty(produced->properties, property::kRealTopic),
                   "a reserved property was injected");
-    const auto delivered = grpc::ToClientMessage({.sys_flag = produced->sys_flag,
-                                                  .body = produced->body.view(),
-                                                  .topic = "T",
-                                                  .properties = produced->properties});
+    MessageView record;
+    record.sys_flag = produced->sys_flag;
+    record.body = produced->body.view();
+    record.topic = "T";
+    record.properties = produced->properties;
+    const auto delivered = grpc::ToClientMessage(record);
     ORBITMQ_CHECK(!delivered.ok() || delivered->system_properties.message_id == produced->id,
                   "the id has changed");
   }

@@ -170,11 +170,11 @@ class Script final {
   void Serve(net::ServerRequest request) {
     ++served_;
     if (request.command().code != kHeld)
-      return request.Reply({.body = {Bytes::Copy(request.command().body)}});
+      return request.Reply({.remark = {}, .ext = {}, .body = {Bytes::Copy(request.command().body)}});
     request.Retain();
     request.peer()->Call({}, Millis(300), [](const Result<proto::Command>&) {});
     held_.emplace_back([request = std::move(request)](size_t bytes) mutable {
-      request.Reply({.body = {Bytes(std::string(bytes, 'r'))}});
+      request.Reply({.remark = {}, .ext = {}, .body = {Bytes(std::string(bytes, 'r'))}});
     });
   }
   void Serve(net::GrpcRequest request) {

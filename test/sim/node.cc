@@ -223,8 +223,7 @@ proto::Command NumberedSend(uint64_t seed, const std::string& topic, const SentM
 }
 
 Probe::Probe(World& world, const std::string& ip, Duration timeout)
-    : world_(world),
-      timeout_(timeout),
+    : timeout_(timeout),
       host_("probe", ip, 0, {}),
       env_(world.scheduler, world.network, host_, world.log),
       loop_(env_.NewExecutor({"loop", ExecutorKind::kIo})),

@@ -231,7 +231,6 @@ class Probe final {
   void CloseConnection(const Endpoint& to) { client_->CloseConnection(to); }
 
  private:
-  World& world_;
   const Duration timeout_;
   SimHost host_;
   SimEnv env_;
