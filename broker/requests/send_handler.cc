@@ -166,10 +166,9 @@ QueueId SendHandler::RandomQueue(int32_t queues) {
   return static_cast<QueueId>(random.Below(static_cast<uint64_t>(queues)));
 }
 
-void SendHandler::Reject(net::ServerRequest& request, PutRejection rejection) const {
+void SendHandler::Reject(net::ServerRequest& request, PutRejection rejection, Reason reason) const {
   const auto options = deps_.options.Get();
-  net::Response response{
-      .code = rejection.code, .remark = std::move(rejection.remark), .ext = {}, .body = {}};
+  net::Response response = net::ErrorResponse(rejection.code, std::move(rejection.remark), reason);
   // Apache's broker adds these fields to errors too, and its Java client reads them without a null check.
   response.ext.Set(property::kMsgRegion, options->region_id);
   response.ext.Set(property::kTraceSwitch, options->trace_on ? "true" : "false");
@@ -532,9 +531,11 @@ void SendHandler::OnAppended(net::ServerRequest& request, store::AppendResult re
   deps_.stats.RecordPutFailure();
   const auto options = deps_.options.Get();
   if (result.status().reason() == Reason::kTooFewReplicas) {
-    return Reject(request, {ResponseCode::kServiceNotAvailable,
-                            StrCat(result.status().text(), ". ",
-                                   TooFewReplicasRemedy(*options, deps_.identity.address))});
+    return Reject(
+        request,
+        {ResponseCode::kServiceNotAvailable,
+         StrCat(result.status().text(), ". ", TooFewReplicasRemedy(*options, deps_.identity.address))},
+        Reason::kTooFewReplicas);
   }
   // A timeout gets none of Apache's warning statuses, because clients report those as success.
   Reject(request, RejectionOf(result.status(), options->max_message_size));

@@ -76,7 +76,7 @@ class SendHandler final {
   void OnAppended(net::ServerRequest& request, store::AppendResult result, PendingResponse& pending);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
                    PendingResponse& pending);
-  void Reject(net::ServerRequest& request, PutRejection rejection) const;
+  void Reject(net::ServerRequest& request, PutRejection rejection, Reason reason = Reason::kNone) const;
   QueueId RandomQueue(int32_t queues);
 
   Dependencies deps_;

@@ -92,16 +92,23 @@ void SendForwarder::OnResponse(const JobRef& job, Result<proto::Command> reply) 
   }
   // The other broker does not lead yet.
   if (reply->code == ResponseCode::kSystemBusy && reply->remark == kRejectedBySlave) return Retry(job);
+  // After a switch of static roles, this broker is the missing replica until it has connected.
+  if (!job->serve && proto::ReasonOf(*reply) == Reason::kTooFewReplicas && HasTimeToRetry(*job))
+    return Retry(job);
   job->request.Reply({reply->code, std::move(reply->remark), std::move(reply->ext), std::move(reply->body)});
 }
 
+bool SendForwarder::HasTimeToRetry(const Job& job) const {
+  return deps_.env.clock().Monotonic() + kRetryInterval < job.deadline;
+}
+
 void SendForwarder::Retry(const JobRef& job) {
-  const MonoTime now = deps_.env.clock().Monotonic();
-  if (now + kRetryInterval >= job->deadline) {
+  if (!HasTimeToRetry(*job)) {
     if (IsProducerSend(job->request)) deps_.stats.RecordSendFailure();
     return ReplyError(job->request, ResponseCode::kSystemBusy, std::string(kRejectedBySlave));
   }
-  job->timer = deps_.loop.PostAt(now + kRetryInterval, [this, job] { Forward(job); });
+  job->timer =
+      deps_.loop.PostAt(deps_.env.clock().Monotonic() + kRetryInterval, [this, job] { Forward(job); });
 }
 
 }  // namespace orbitmq::broker

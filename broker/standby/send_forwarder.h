@@ -53,6 +53,7 @@ class SendForwarder final {
   using JobRef = std::shared_ptr<Job>;
   void Enqueue(net::ServerRequest request, net::RequestHandler serve);
   void Forward(const JobRef& job);
+  bool HasTimeToRetry(const Job& job) const;
   void Retry(const JobRef& job);
   void OnResponse(const JobRef& job, Result<proto::Command> reply);
 

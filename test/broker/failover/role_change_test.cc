@@ -388,6 +388,25 @@ TEST_F(RoleChangeTest, Handover_SendsToTheOldMaster_AreForwarded) {
   EXPECT_EQ(MaxOffsetAt(kSlave, 0), 31);
 }
 
+TEST_F(RoleChangeTest, Handover_NewMasterNeedsTwoCopies_SendsWaitForTheOldMasterToFollow) {
+  ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
+  ASSERT_TRUE(Eventually([&] { return IsReplicating(kSlave); }));
+  ASSERT_EQ(UpdateConfig(kMaster, kBecomeSlave).code, ResponseCode::kSuccess);
+  std::vector<std::shared_ptr<std::optional<proto::Command>>> responses;
+  for (int i = 0; i < 20; ++i) {
+    responses.push_back(caller_->CallAsync(SendRequest({}), seconds(5), kMaster));
+    Run(milliseconds(1));
+  }
+  ASSERT_TRUE(Eventually(
+      [&] { return UpdateConfig(kSlave, "brokerRole=SYNC_MASTER\n").code == ResponseCode::kSuccess; }));
+  Run(seconds(3));
+  for (const auto& response : responses) {
+    ASSERT_TRUE(response->has_value());
+    EXPECT_EQ((*response)->code, ResponseCode::kSuccess) << (*response)->remark;
+  }
+  EXPECT_EQ(MaxOffsetAt(kMaster, 0), 30);
+}
+
 TEST_F(RoleChangeTest, Handover_NoMaster_SendsAreRejectedBeforeTheClientTimeout) {
   ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
   ASSERT_TRUE(Eventually([&] { return IsReplicating(kSlave); }));
