@@ -171,6 +171,7 @@ orbitmq_module(NAME broker
     failover/controller_link.cc
     failover/elected_role.cc
     failover/initial_groups.cc
+    failover/initial_level.cc
     failover/master_health.cc
     failover/promotion_time.cc
     failover/startup_log_check.cc

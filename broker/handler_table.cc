@@ -426,7 +426,7 @@ Handlers::Handlers(const Dependencies& p)
       dead_letters({p.env.clock(), p.options, p.identity, p.topics, p.groups, p.offsets, p.clients, p.store,
                     p.stats, p.quota_ledger}),
       ha_admin({p.options, p.identity, p.ha, p.replica.role.role_view(), p.store, p.promotion_time,
-                p.replica.deps.format_level, p.split_brain, p.elected_role}),
+                p.replica.deps.format_level, p.replica.initial_level, p.split_brain, p.elected_role}),
       archive_admin({p.identity, p.replica.role.role_view(), p.replica.deps.format_level, p.store}),
       user_admin({p.env.clock(), p.env.files(), p.options, p.users, p.replica.cluster_tables}),
       quota_admin({p.env.log(), p.options, p.quotas, p.quota_ledger, p.replica.cluster_tables}),

@@ -177,7 +177,7 @@ Result<LoadedConfig> ReadOptions(FileSystem& files) {
   if (FLAGS_enable_proxy && options.grpc_server_port == 0) options.grpc_server_port = kStandardGrpcPort;
   options.config_file = FLAGS_c;
   options.accept_missing = FLAGS_accept_missing;
-  options.serves_alone = FLAGS_standalone && options.namesrv_addr.empty();
+  options.serves_alone = options.namesrv_addr.empty();
   if (FLAGS_standalone && !options.namesrv_addr.empty()) {
     config.report.warnings.push_back(
         StrCat("--standalone: the broker registers with its own NameServer and also with ",

@@ -113,7 +113,9 @@ void HaAdmin::ExchangeHaInfo(net::ServerRequest request) {
 }
 
 void HaAdmin::GetVersion(net::ServerRequest request) {
-  ReplyHeader(request, net::VersionOf(deps_.format_level));
+  proto::ServerVersionHeader version = net::VersionOf(deps_.format_level);
+  version.initial_format_level = deps_.initial_level.proposed();
+  ReplyHeader(request, version);
 }
 
 void HaAdmin::RaiseFormatLevel(net::ServerRequest request) {

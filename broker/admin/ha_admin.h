@@ -6,6 +6,7 @@
 
 #include "broker/config/broker_identity.h"
 #include "broker/failover/elected_role.h"
+#include "broker/failover/initial_level.h"
 #include "broker/failover/split_brain_detector.h"
 #include "broker/replication/ha_service.h"
 #include "broker/standby/role_view.h"
@@ -34,6 +35,7 @@ class HaAdmin final {
     store::MessageStore& store;
     const PromotionTime& promotion_time;
     FormatLevel& format_level;
+    const InitialLevel& initial_level;
     SplitBrainDetector* split_brain = nullptr;  // Null with a controller.
     ElectedRole* elected_role = nullptr;        // Null without a controller.
   };

@@ -160,7 +160,7 @@ struct BrokerOptions {
   // Start even if the log or config/ is missing. Applies to a single startup, so it is not in the option
   // table.
   bool accept_missing = false;
-  // Not options: --standalone without another NameServer, and whether enableLmq was left unset.
+  // Not options: whether no NameServer of another process is named, and whether enableLmq was left unset.
   bool serves_alone = false;
   bool lmq_follows_level = false;
   // Not an option: the NameServer of --standalone, which ResolveNameservers adds to namesrv_addr.
@@ -170,7 +170,7 @@ struct BrokerOptions {
   // Not options; set by PrepareFormatLevel (level_defaults.h).
   bool started_empty = false;
   std::function<bool()> level_enables_lmq{};
-  int32_t initial_format_level = 2;
+  int32_t initial_format_level = 3;
 
   // Use this instead of enable_lmq, because raising the format level turns light queues on without a restart.
   bool HasLightQueues() const { return enable_lmq || (level_enables_lmq && level_enables_lmq()); }

@@ -37,7 +37,7 @@ Result<std::shared_ptr<FormatLevel>> PrepareFormatLevel(Env& env, BrokerOptions&
 
 int32_t StartupLevelOf(const BrokerOptions& options) {
   const bool alone =
-      options.serves_alone && options.broker_role != BrokerRole::kSlave && !ExpectsSlaves(options);
+      options.serves_alone && options.broker_role != BrokerRole::kSlave && !options.enable_controller_mode;
   return alone && options.started_empty ? options.initial_format_level : kBaseFormatLevel;
 }
 

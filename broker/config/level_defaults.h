@@ -16,7 +16,7 @@ namespace orbitmq::broker {
 Result<std::shared_ptr<FormatLevel>> PrepareFormatLevel(Env& env, BrokerOptions& options);
 
 // The level that this broker takes by itself at startup. It is the base level unless the broker is new and
-// belongs to no cluster, because an empty directory may also be a replaced disk or part of a migration.
+// belongs to no cluster. Otherwise InitialLevel asks the other servers first.
 int32_t StartupLevelOf(const BrokerOptions& options);
 
 // Returns the options with the values that are in effect at the active level.

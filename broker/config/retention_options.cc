@@ -69,9 +69,9 @@ void AddRetentionOptions(BrokerRows& rows) {
            "If not 0, the three disk ratios refer only to the last this many bytes of a larger disk, which "
            "makes them limits on free space. The default is 20 GiB, or 0 if one of the ratios is set."),
        IntOption<&B::initial_format_level>(
-           "initialFormatLevel", {1, 2}, Reload::kNo,
-           "Format level of a new standalone broker, or of a new cluster whose controllers have "
-           "newClusterBrokers. Use 1 if you may return to Apache's broker. It has no effect afterwards.")});
+           "initialFormatLevel", {1, 3}, Reload::kNo,
+           "Format level of a broker that starts on an empty directory, unless it joins servers with a lower "
+           "one. Use 1 if Apache's broker may replicate or open the store. It has no effect afterwards.")});
 }
 
 void ResolveDiskOptions(BrokerOptions& options) {

@@ -165,8 +165,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
     details.ineligible_reason = proto::kIneligibleShuttingDown;
   if (SetsMinInSyncReplicas(*options)) details.min_in_sync_replicas = options->min_in_sync_replicas;
   details.has_cluster_key = deps_.users.enabled();
-  if (const auto startup = deps_.options.Get(); startup->started_empty)
-    details.initial_format_level = startup->initial_format_level;
+  details.initial_format_level = context_.initial_level.settled();
   details.log_begin = watermarks.min.value;
   const store::LogCoverage coverage = deps_.store.coverage();
   details.lacks_below = coverage.lost_below.value;

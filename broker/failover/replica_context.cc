@@ -49,13 +49,17 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
       cluster_tables({deps.env, deps.worker, *rpc, deps.identity, deps.users, deps.quotas,
                       deps.options.Get()->access.enforced(),
                       store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kRestored)}),
+      initial_level({deps, nameservers, *rpc, resolver}),
       publisher({deps.env, deps.loop, deps.options, deps.identity, deps.topics, *rpc, nameservers.endpoints(),
                  [this](const MasterAddresses& master) {
                    deps.ha.SetMaster(master.ha);
                    replicas.OnRegistrationResponse(master);
                  },
                  [this](const Endpoint& nameserver, Completion<Done> allowed) {
-                   policy->MayRegister(nameserver, std::move(allowed));
+                   initial_level.BeforeRegistration(
+                       [this, nameserver, allowed = std::move(allowed)]() mutable {
+                         policy->MayRegister(nameserver, std::move(allowed));
+                       });
                  }}),
       relay({deps.env, deps.loop, deps.identity, replicas, *rpc, role.role_view(), deps.stats}),
       redirector(deps.loop, replicas, *rpc) {

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "broker/failover/cluster_tables.h"
+#include "broker/failover/initial_level.h"
 #include "broker/failover/role_machine.h"
 #include "broker/failover/role_policy.h"
 #include "broker/routing/nameserver_list.h"
@@ -39,6 +40,7 @@ struct ReplicaContext final {
   TopicRoutes routes;
   StandbySync tables;
   ClusterTables cluster_tables;
+  InitialLevel initial_level;
   RoutePublisher publisher;
   SendForwarder relay;
   PullRedirector redirector;

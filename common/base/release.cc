@@ -16,6 +16,6 @@ Status Release::CheckLevel(std::string_view holder, int32_t level) const {
 }
 
 // Weak, so that the upgrade tests can link the same programs as a later release.
-[[gnu::weak]] Release ThisRelease() { return {.name = ORBITMQ_RELEASE, .level_min = 1, .level_max = 2}; }
+[[gnu::weak]] Release ThisRelease() { return {.name = ORBITMQ_RELEASE, .level_min = 1, .level_max = 3}; }
 
 }  // namespace orbitmq

@@ -24,8 +24,8 @@
 #   --json             Print the status as JSON.
 #   --secure           With start or restart: turn on access control and TLS, with the keys and the super user
 #                      that mqadmin initSecurity creates in DIR/security. The cluster then stays secured.
-#   --format-level N   With the first start: 1 keeps the stores usable by Apache's broker. The default is 2,
-#                      which lite topics and tiered storage need, unless a broker has initialFormatLevel=1.
+#   --format-level N   With the first start: 1 keeps the stores usable by Apache's broker. The default is 3,
+#                      which all features work with, unless a broker has a lower initialFormatLevel.
 #   --credentials FILE Query the members as this super user (default: DIR/security/recovery.credentials, then
 #                      admin.credentials there, then ORBITMQ_ACCESS_KEY and ORBITMQ_SECRET_KEY).
 #   --version          Print the version of the broker that this script starts.
@@ -165,7 +165,7 @@ read_credentials() {
 }
 
 read_format_level() {
-  [[ "$1" =~ ^[12]$ ]] || usage_error "--format-level: '$1' is not 1 or 2"
+  [[ "$1" =~ ^[123]$ ]] || usage_error "--format-level: '$1' is not 1, 2 or 3"
   format_level=$1
 }
 
@@ -481,19 +481,20 @@ start() {
 # choose_format_level: sets `format_level` to the level that this run gives the cluster. After the first
 # start, an empty member is not new, but has lost its data.
 choose_format_level() {
-  local member
+  local member written lowest=3
   if [ ! -e "$dir/first-start" ]; then
     format_level=1
   elif [ -z "$format_level" ]; then
     read -r format_level <"$dir/first-start" || true
   fi
   for member in "${members[@]}"; do
-    [ "$(option_of "$(options_file "$member")" initialFormatLevel)" != 1 ] || : "${format_level:=1}"
+    written=$(option_of "$(options_file "$member")" initialFormatLevel)
+    if [[ $written =~ ^[0-9]$ ]] && [ "$written" -lt "$lowest" ]; then lowest=$written; fi
   done
-  : "${format_level:=2}"
+  : "${format_level:=$lowest}"
 }
 
-# raise_level_of_new_cluster: a standalone broker does that by itself.
+# raise_level_of_new_cluster: the servers do that by themselves, but slaves and controllers take a moment.
 raise_level_of_new_cluster() {
   local tool output='it needs all members, and mqadmin'
   [ "$format_level" != 1 ] && [ "${members[0]}" != standalone ] || return 0

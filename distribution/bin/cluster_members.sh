@@ -232,7 +232,7 @@ command_of() {
       ;;
     *)
       words=("$mqbroker" -c "$home/broker.conf" -n "$(namesrv_addresses)" --data-dir "$home/data")
-      words+=(--set "$broker" --log "$home/log")
+      words+=(--set "$broker,initialFormatLevel=$format_level" --log "$home/log")
       ;;
   esac
 }

@@ -87,9 +87,9 @@ const OptionTable<ControllerOptions>& ControllerOptionTable() {
            "the new master at their next poll."),
        IntOption<&C::new_cluster_brokers>(
            "newClusterBrokers", {0, 1000}, Reload::kNo,
-           "The number of brokers in the cluster's first installation, or 0. Once that many have registered, "
-           "the cluster's first leader raises the format level to their initialFormatLevel, provided that "
-           "every broker has started on an empty directory.")},
+           "How many brokers the cluster's first leader waits for before it raises the format level to their "
+           "initialFormatLevel, which it does only if all have started on empty directories. With 0, the "
+           "first broker is enough.")},
       kIgnoredControllerKeys, kRejectedControllerKeys);
   return table;
 }

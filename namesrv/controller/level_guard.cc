@@ -59,8 +59,7 @@ std::vector<std::string> LevelGuard::ObstaclesTo(int32_t level) const {
 // Empty brokers may be replaced disks, and empty controllers may have been reset. Only both together show
 // that no server has data that another release must be able to read.
 int32_t LevelGuard::LevelOfNewCluster() const {
-  const int32_t expected = deps_.options.Get()->new_cluster_brokers;
-  if (expected == 0) return kBaseFormatLevel;
+  const int32_t expected = std::max(deps_.options.Get()->new_cluster_brokers, 1);
   int32_t level = deps_.format_level.release().level_max;
   int32_t brokers = 0;
   for (const auto& [name, record] : deps_.records.all()) {

@@ -63,7 +63,7 @@ orbitmq_test(NAME ha_test
     elected_durability/ack_gate_test.cc elected_durability/corrupt_replica_test.cc
     elected_durability/metadata_log_test.cc replication/record_assembler_test.cc
     message/dedup_failover_test.cc failover/format_level_test.cc
-    failover/new_cluster_level_test.cc
+    failover/new_cluster_level_test.cc failover/initial_level_test.cc
   DEPS store_model sim_nodes broker namesrv sim remoting protocol store common)
 orbitmq_test(NAME broker_features_test
   SRCS

@@ -151,6 +151,7 @@ BrokerOptions BrokerFixture::Options() {
   options.max_message_size = 1 << 20;
   options.max_hash_slot_num = 1000;
   options.max_index_num = 4000;
+  options.initial_format_level = 1;               // Tests of newer formats raise the level.
   options.clock_jump_delay = {};                  // Tests move the wall clock to let time pass.
   options.written.emplace("diskRatioBaseBytes");  // Tests fill a percentage of a very large disk.
   options.tls.mode = net::TlsMode::kDisabled;

@@ -77,7 +77,7 @@ class NewSite(Site):
 @case
 def standalone_broker_is_ready(site):
     site.standalone()
-    assert site.levels() == {"2"} and site.option("enableLmq") == "true"
+    assert site.levels() == {"3"} and site.option("enableLmq") == "true"
     site.use_lite_topic()
     site.standalone()
     site.use_lite_topic()
@@ -182,9 +182,18 @@ def restored_and_adopted_stores_keep_their_level(site):
 
 
 @case
+def plain_broker_is_ready(site):
+    _, site.namesrv = site.sandbox.namesrv()
+    site.sandbox.broker(site.namesrv)
+    assert site.levels() == {"3"}
+    assert "at least format level 2" in site.admin("raiseFormatLevel", "--level", "2", "--yes")
+    site.use_lite_topic()
+
+
+@case
 def broker_of_another_cluster_keeps_level_one(site):
     _, site.namesrv = site.sandbox.namesrv()
-    site.sandbox.broker(site.namesrv, data="member")
+    site.sandbox.broker(site.namesrv, data="member", settings=["initialFormatLevel=1"])
     until(lambda: site.levels() == {"1"})
     site.standalone(f"namesrvAddr={site.namesrv}")
     assert site.levels() == {"1"}
@@ -193,7 +202,7 @@ def broker_of_another_cluster_keeps_level_one(site):
 @case
 def sample_cluster_is_ready_and_fails_over(site):
     site.start_cluster("3-replicas")
-    assert site.levels() == {"2"}
+    assert site.levels() == {"3"}
     site.use_lite_topic()
     site.cluster("kill", "3-replicas", "broker-n0")
     eventually(site.use_lite_topic, interval=0.5)
@@ -222,7 +231,7 @@ def sample_cluster_keeps_level_one_even_after_losing_its_data(site):
     site.run("cluster.sh", "start", "2m-2s-async", "--dir", "new", code=1,
              environment={"ORBITMQ_SET_MISSPELT": "1"})
     site.start_cluster("2m-2s-async", "--dir", "new")
-    assert site.levels() == {"2"}
+    assert site.levels() == {"3"}
 
 
 if __name__ == "__main__":

@@ -40,6 +40,7 @@ class StoreBroker:
             'maxHashSlotNum': 200,
             'maxIndexNum': 800,
             'maxMessageSize': 60000,
+            'initialFormatLevel': 1,
             'messageDelayLevel': DELAYS,
             'flushConsumerOffsetInterval': 1000,
             'flushDelayOffsetInterval': 1000,

@@ -20,7 +20,8 @@ APACHE_BROKER = {
     'timerWheelEnable': 'false',
 }
 # Starting JVMs can stall a process for seconds, and the cases depend on which broker is master.
-ORBITMQ_BROKER = {'controllerHeartBeatTimeoutMills': 5000, 'slaveTimeout': 10000}
+ORBITMQ_BROKER = {'controllerHeartBeatTimeoutMills': 5000, 'slaveTimeout': 10000,
+                  'initialFormatLevel': 1}  # Apache's brokers join later.
 
 
 class Stage:

@@ -97,6 +97,8 @@ class Replication:
         self.title = '%s slave of %s master: ' % (NAMES[slave_kind], NAMES[master_kind])
         work = os.path.join(context.work, 'replication-%s-%s' % (master_kind, slave_kind))
         conf = {'mappedFileSizeCommitLog': FILE_BYTES, 'maxMessageSize': 65536, 'brokerName': 'broker-r'}
+        if slave_kind == 'apache':
+            conf['initialFormatLevel'] = 1
         build, directory = context.build, context.peer_directory
         self.master = servers.Servers(
             master_kind, build, directory, work + '/master', conf=dict(conf, brokerRole='ASYNC_MASTER')

@@ -38,6 +38,8 @@ class SyncReplication:
             # Keeps a suspended slave connected while the test waits for the timeout.
             'haHousekeepingInterval': 60000,
         }
+        if slave_kind == 'apache':
+            conf['initialFormatLevel'] = 1
         sync = dict(conf, brokerRole='SYNC_MASTER', inSyncReplicas=2)
         build, directory = context.build, context.peer_directory
         self.master = servers.Servers(master_kind, build, directory, work + '/master', conf=sync)

@@ -40,7 +40,7 @@ class Site(Fixture):
             self.broker_process.kill()
         settings = [*tiering.SMALL_FILES, tiering.SHORT_LOG, "metricsExporterType=PROM",
                     f"metricsPromExporterPort={self.metrics_port}", f"auditLogFile={self.workdir}/audit",
-                    *more]
+                    "initialFormatLevel=1", *more]
         self.broker_process, _ = self.sandbox.broker(self.namesrv, name="broker-a", port=self.port,
                                                      settings=settings, flush=None)
         self.until(lambda: self.call("archive").returncode == 0)

@@ -30,7 +30,7 @@ class TieredBroker(Fixture):
 
     def boot(self, retention=tiering.SHORT_LOG):
         settings = [*tiering.SMALL_FILES, retention, f"tieredStoreUrl={self.s3.address('tiered')}",
-                    f"grpcServerPort={self.grpc_port}", "messageDelayLevel=1s"]
+                    f"grpcServerPort={self.grpc_port}", "messageDelayLevel=1s", "initialFormatLevel=1"]
         self.broker_process, _ = self.sandbox.broker(self.namesrv, name="broker-a", port=self.port,
                                                      settings=settings, flush=None)
         self.broker = f"127.0.0.1:{self.port}"

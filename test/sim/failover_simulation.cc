@@ -108,7 +108,7 @@ class FailoverRun final {
       const std::string name = StrCat("n", i);
       controllers_.push_back(std::make_unique<NamesrvNode>(world_, NodeSpec{name, controllers[i].host, {}}));
       controller::ControllerOptions options{"sim", peers, name, "/controller"};
-      if (scope == FailoverScope::kRepairs) options.new_cluster_brokers = kBrokers;  // For format level 2.
+      if (scope == FailoverScope::kRepairs) options.new_cluster_brokers = kBrokers;  // Raises the level.
       controllers_.back()->EnableController(options);
       nodes_.push_back(controllers_.back().get());
     }
@@ -120,6 +120,7 @@ class FailoverRun final {
           SmallBrokerOptions(FailoverLoad::kBrokerName, all_features_ ? spec.name : spec.ip, namesrvs_);
       options.enable_controller_mode = true;
       options.controller_addr = addresses;
+      if (scope == FailoverScope::kRepairs) options.initial_format_level = ThisRelease().level_max;
       if (!two_copies_)
         options.written.insert("minInSyncReplicas");  // Pins the minimum at 1; the default rises to 2.
       options.slave_read_enable = true;

@@ -38,6 +38,7 @@ broker::BrokerOptions SmallBrokerOptions(const std::string& name, const std::str
   options.max_message_size = 32 * 1024;
   options.max_hash_slot_num = 300;
   options.max_index_num = 1000;
+  options.initial_format_level = 1;               // Tests of newer formats raise the level.
   options.clock_jump_delay = {};                  // Tests move the wall clock to let time pass.
   options.written.emplace("diskRatioBaseBytes");  // Tests fill a percentage of a very large disk.
   options.flush_disk_type = store::FlushMode::kSync;

@@ -50,9 +50,11 @@ class Cluster(Fixture):
             f"metricsExporterType=PROM,metricsPromExporterPort={metrics_port}", flags)
         elected = self.launch_broker(
             "broker-a", "a", f",enableControllerMode=true,controllerAddr={controller},traceTopicEnable=true,"
-            f"transactionTimeOut=1,transactionCheckInterval=3600000,transactionCheckMax=15,{lite.SETTINGS}",
+            "transactionTimeOut=1,transactionCheckInterval=3600000,transactionCheckMax=15,"
+            f"initialFormatLevel=1,{lite.SETTINGS}",
             flags)
-        master = self.launch_broker("broker-b", "b", ",exposePasswordsToSuperUsers=true", flags)
+        master = self.launch_broker("broker-b", "b", ",exposePasswordsToSuperUsers=true,initialFormatLevel=1",
+                                    flags)
         self.launch_broker("broker-b", "slave", ",brokerId=1,brokerRole=SLAVE", flags).await_broker()
         self.broker = elected.await_broker()
         self.values = {"a": self.broker, "b": master.await_broker(), "namesrv": self.namesrv,

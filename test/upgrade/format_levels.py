@@ -17,7 +17,7 @@ from harness import case, free_ports
 
 # The group "a" has a controller, and the group "s" has static roles.
 BROKERS = ("a0", "a1", "s0", "s1")
-LEVEL, NEXT_LEVEL = 2, 3  # The highest levels of this release and of next_release.h.
+LEVEL, NEXT_LEVEL = 3, 4  # The highest levels of this release and of next_release.h.
 RAISE = ("raiseFormatLevel", "--level", NEXT_LEVEL)
 
 
@@ -46,7 +46,7 @@ class UpgradedCluster(Fixture):
         else:
             settings += [f"storePathRootDir={directory}", f"brokerName={name[0]}", "brokerIP1=127.0.0.1",
                          f"namesrvAddr={self.namesrv}", "haSendHeartbeatInterval=500",
-                         "mappedFileSizeCommitLog=8388608"]
+                         "mappedFileSizeCommitLog=8388608", "initialFormatLevel=1"]
             settings += {"s0": [], "s1": ["brokerRole=SLAVE", "brokerId=1"]}.get(
                 name, ["enableControllerMode=true", f"controllerAddr={controller}"])
         program = release / ("mqnamesrv" if name == "n" else "mqbroker")

@@ -17,8 +17,14 @@ class NewClusterLevelTest : public ControllerModeTest {
       : ControllerModeTest(store::FlushMode::kSync, {}, {},
                            [](BrokerOptions& options) { options.lmq_follows_level = true; }) {
     KillAll();
+    for (auto& broker : brokers_)
+      broker->options_for_next_start().initial_format_level = BrokerOptions().initial_format_level;
+    ExpectBrokers(3);
+  }
+
+  void ExpectBrokers(int32_t count) {
     controller::ControllerOptions options{"g", "n0-10.0.0.1:9878", "n0", "/controller"};
-    options.new_cluster_brokers = 3;
+    options.new_cluster_brokers = count;
     controller_.EnableController(options);
   }
 
@@ -61,9 +67,16 @@ TEST_F(NewClusterLevelTest, EverythingIsNew_RaisesOnceAllBrokersHaveStarted) {
   EXPECT_EQ(LevelAt(at_controller_), 1);
   brokers_[2]->Start();
   RunSeconds(2);
-  ExpectLevel(2);
+  ExpectLevel(3);
   const proto::Command created = CreateLiteParent();
   EXPECT_EQ(created.code, 0) << created.remark;
+}
+
+TEST_F(NewClusterLevelTest, EverythingIsNew_DefaultOptions_RaisesAtTheFirstBroker) {
+  ExpectBrokers(controller::ControllerOptions().new_cluster_brokers);
+  ReplaceAllDisks();
+  StartAll();
+  ExpectLevel(3);
 }
 
 TEST_F(NewClusterLevelTest, UpgradedFiles_RaiseNothing_AndTheErrorNamesTheOnlyStep) {
@@ -73,6 +86,20 @@ TEST_F(NewClusterLevelTest, UpgradedFiles_RaiseNothing_AndTheErrorNamesTheOnlySt
   ASSERT_EQ(CallForCode(at_controller_, Code::kRaiseFormatLevel, proto::RaiseFormatLevelRequestHeader{2}), 0);
   RunSeconds(1);
   EXPECT_EQ(CreateLiteParent().code, 0);
+}
+
+TEST_F(NewClusterLevelTest, NewGroup_JoinsBrokersWithFixedRoles_TakesTheirLevel) {
+  ExpectBrokers(0);
+  ReplaceAllDisks();
+  controller_.Start();
+  AddBroker(4, "", [](BrokerOptions& options) {
+    options.broker_name = "fixed";
+    options.enable_controller_mode = false;
+  }).Start();
+  RunSeconds(2);
+  for (size_t i = 0; i < 3; ++i) brokers_[i]->Start();
+  RunSeconds(15);
+  ExpectLevel(1);
 }
 
 TEST_F(NewClusterLevelTest, ReplacedDisks_RaiseNothing) {

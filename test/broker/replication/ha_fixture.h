@@ -40,6 +40,7 @@ inline BrokerOptions OptionsFor(BrokerRole role) {
   options.mapped_file_size_commit_log = 128 * 1024;
   options.max_message_size = 32 * 1024;
   options.max_hash_slot_num = 300;
+  options.initial_format_level = 1;  // Tests of newer formats raise the level.
   options.max_index_num = 1000;
   options.flush_disk_type = store::FlushMode::kSync;
   if (role == BrokerRole::kSlave) options.ha_master_address = StrCat(kBrokerIp, ":", kHaPort);

@@ -38,7 +38,9 @@ void FindOutdatedBrokers(Cluster& cluster, ClusterSnapshot& snapshot) {
 std::string WhyLevelIsImpossible(const ServerVersion& server, int32_t level) {
   if (std::string problem = VersionProblemOf(server); !problem.empty()) return problem;
   const proto::ServerVersionHeader& version = server.reported;
-  if (version.format_level > level) return StrCat("level ", version.format_level, " cannot be lowered");
+  // A higher level includes the lower ones, but only somebody who wants to go back asks for the first.
+  if (level == kBaseFormatLevel && version.format_level > level)
+    return StrCat("level ", version.format_level, " cannot be lowered");
   if (version.format_level_max >= level) return {};
   return StrCat(version.release.empty() ? "Apache RocketMQ" : "OrbitMQ ", Printable(version.release),
                 " supports at most level ", version.format_level_max);

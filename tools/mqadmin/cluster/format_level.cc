@@ -80,7 +80,8 @@ Status RunRaiseFormatLevel(Session& session) {
   LevelRaisePlan plan = PlanLevelRaise(*snapshot, level);
   const Status status = ApplyLevelRaise(session, plan);
   if (status.code() != StatusCode::kCancelled) PrintVersions(session.out(), plan.servers);
-  if (status.ok()) session.ReportSuccess(StrCat("all brokers and controllers have format level ", level));
+  if (status.ok())
+    session.ReportSuccess(StrCat("all brokers and controllers have at least format level ", level));
   return status;
 }
 

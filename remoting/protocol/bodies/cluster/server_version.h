@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,11 +17,12 @@ struct ServerVersionHeader {
   std::string release{};
   int32_t format_level_min = kBaseFormatLevel;
   int32_t format_level_max = kBaseFormatLevel;
-  int32_t format_level = kBaseFormatLevel;  // The active level. 0 from a NameServer, which stores none.
-  std::string problem{};                    // Why the release is too old for its cluster, if it is.
+  int32_t format_level = kBaseFormatLevel;        // The active level. 0 from a NameServer, which stores none.
+  std::string problem{};                          // Why the release is too old for its cluster, if it is.
+  std::optional<int32_t> initial_format_level{};  // Set by a broker that has started on an empty directory.
   ORBITMQ_FIELDS(ServerVersionHeader, ORBITMQ_REQUIRED(release), ORBITMQ_REQUIRED(format_level_min),
                  ORBITMQ_REQUIRED(format_level_max), ORBITMQ_REQUIRED(format_level),
-                 ORBITMQ_OPTIONAL(problem))
+                 ORBITMQ_OPTIONAL(problem), ORBITMQ_OPTIONAL(initial_format_level))
 };
 
 // RAISE_FORMAT_LEVEL (900250).
