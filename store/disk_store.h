@@ -51,6 +51,9 @@ class DiskStore final : public MessageStore {
   bool DeletedSince(std::string_view topic, const MessageView& record) const override {
     return topics_.DeletedSince(topic, record) || catalogs_.DeletedSince(topic, record.log_offset);
   }
+  bool EmptiedSince(std::string_view topic, const MessageView& record) const override {
+    return DeletedSince(topic, record) || topics_.PurgedSince(topic, record);
+  }
   void PurgeTopic(const std::string& topic, Completion<Done> done) override;
   TombstoneOffsets ListTombstones() const override { return topics_.ListTombstones(); }
   void DeleteExpired() override;

@@ -77,6 +77,8 @@ void ClientRelay::ConsumeDirectly(net::ServerRequest request) {
                    net::ServerRequest resolved, StoredMessage record) mutable {
     if (!MatchesId(record.view, header.msg_id) || !MatchesTopic(record.view, header.topic))
       return ReplyError(resolved, ResponseCode::kSystemError, remark(kPositionReusedText));
+    if (const std::string_view hidden = WhyHidden(record.view, header.topic, deps_.store); !hidden.empty())
+      return ReplyError(resolved, ResponseCode::kSystemError, remark(hidden));
     command.ext.Set("brokerName", deps_.identity.name);
     if (const TopicRef topic = deps_.topics.Find(header.topic)) {
       command.ext.Set("topicSysFlag", StrCat(topic->config.topic_sys_flag));

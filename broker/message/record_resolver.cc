@@ -204,6 +204,26 @@ bool HasId(const MessageView& record, std::string_view id) {
          (decoded->store_host.port == 0 || decoded->store_host == record.store_host);
 }
 
+bool HoldsUndelivered(std::string_view topic) {
+  return topic == names::kScheduleTopic || topic == names::kWheelTimerTopic ||
+         topic == names::kTransHalfTopic;
+}
+
+std::string_view WhyHidden(const MessageView& record, std::string_view topic, store::MessageStore& store) {
+  // The id that a producer gets for a delayed or half message points at the record that awaits delivery.
+  const std::string_view destination =
+      HoldsUndelivered(record.topic) ? FindProperty(record.properties, property::kRealTopic).value_or("")
+                                     : "";
+  for (const std::string_view name : {record.topic, destination, topic}) {
+    if (store.EmptiedSince(name, record))
+      return "the topic was deleted or purged after the message was stored";
+  }
+  // The archive finds only messages that have not expired.
+  if (!store.archive().MayHoldRecord(record.log_offset) && store.topic_retention().Hides(record))
+    return "the message has expired (the topic's reserve.time)";
+  return {};
+}
+
 bool MatchesTopic(const MessageView& record, std::string_view topic) {
   return topic.empty() || IsLightQueue(topic) || record.topic == topic ||
          (IsRetryTopic(record.topic) && record.topic.ends_with(topic)) ||

@@ -77,6 +77,13 @@ bool MatchesId(const MessageView& record, std::string_view id);
 // record.
 bool MatchesTopic(const MessageView& record, std::string_view topic);
 
+// Whether the topic's records are delayed or half messages for other topics.
+bool HoldsUndelivered(std::string_view topic);
+// Why a client's lookup in `topic`, which may be empty, must not return the record; empty if it may. A record
+// stays in the log after its topic was deleted or purged, or its reserve.time has passed. The broker's own
+// reads, and requests about a message that a consumer already holds, do not ask.
+std::string_view WhyHidden(const MessageView& record, std::string_view topic, store::MessageStore& store);
+
 // The end of a Position::rejection.
 inline constexpr std::string_view kNoRecordText = "no message starts there, or this user may not access it";
 

@@ -9,7 +9,6 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/messages/key_query.h"
 #include "remoting/rpc/replies.h"
-#include "store/api/archive.h"
 
 namespace orbitmq::broker {
 
@@ -27,11 +26,8 @@ void QueryHandler::ViewById(net::ServerRequest request) {
           resolved, ResponseCode::kSystemError,
           remark(StrCat("the message at that offset does not belong to topic ", Printable(topic))));
     }
-    // The archive finds only messages that have not expired.
-    if (!store_.archive().MayHoldRecord(record.view.log_offset) &&
-        store_.topic_retention().Hides(record.view))
-      return ReplyError(resolved, ResponseCode::kSystemError,
-                        remark("the message has expired (the topic's reserve.time)"));
+    if (const std::string_view hidden = WhyHidden(record.view, topic, store_); !hidden.empty())
+      return ReplyError(resolved, ResponseCode::kSystemError, remark(hidden));
     net::Response response;
     response.body.push_back(std::move(record.record));
     resolved.Reply(std::move(response));
@@ -61,10 +57,10 @@ void QueryHandler::QueryByKey(net::ServerRequest request) {
   // Filtered here, because the master services also use Query and must find hidden messages.
   const size_t hidden = std::erase_if(records, [this](const Bytes& record) {
     const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
-    return view.ok() && store_.topic_retention().Hides(*view);
+    return view.ok() && !WhyHidden(*view, {}, store_).empty();
   });
-  // Whatever is older than a hidden message is hidden too.
-  const bool truncated = !found->records.complete() && hidden == 0;
+  // Whatever is older than a hidden message is hidden too, unless the records are for different topics.
+  const bool truncated = !found->records.complete() && (hidden == 0 || HoldsUndelivered(query.topic));
   if (records.empty() && truncated) {
     return ReplyError(request, ResponseCode::kSystemError,
                       StrCat(found->records.why_incomplete().text(), "; narrow the time range"));

@@ -197,6 +197,11 @@ constexpr bool AwaitsArchive(Blocked why) {
   return why == Blocked::kDownloading || why == Blocked::kArchiveFailed;
 }
 
+struct OffsetRange {
+  QueueOffset min;
+  QueueOffset max;  // Exclusive: the offset of the next message.
+};
+
 struct QueueSlice {
   ReadStatus status = ReadStatus::kNoMatchedLogicQueue;
   QueueOffset next_begin;
@@ -208,16 +213,22 @@ struct QueueSlice {
   bool cold = false;                 // Some bytes were read far from the end of the log.
   int32_t message_count = 0;         // Exceeds record_count if the slice contains unsplit batches.
   bool skipped_deleted = false;      // It skips messages whose segment has just been deleted.
-  bool skipped_removed = false;      // It skips messages that a repair has removed.
+  // Those messages, and the ones that a repair has removed, in order. Consumers need GapsOf.
+  std::vector<OffsetRange> skipped{};
   Blocked blocked = Blocked::kNo;
   // With Blocked::kUnreadable: kCorrupt for the record or its unit, or the error of the system.
   Status failure{};
 };
 
-struct OffsetRange {
-  QueueOffset min;
-  QueueOffset max;  // Exclusive: the offset of the next message.
-};
+// The messages that are gone, and that a reader of `slice` passes on its way from `from` to next_begin.
+inline std::vector<OffsetRange> GapsOf(const QueueSlice& slice, QueueOffset from) {
+  const bool jumps =
+      slice.status == ReadStatus::kOffsetTooSmall || slice.status == ReadStatus::kOffsetFoundNull;
+  if (jumps && from < slice.next_begin) return {{from, slice.next_begin}};
+  std::vector<OffsetRange> gaps = slice.skipped;
+  std::erase_if(gaps, [&slice](const OffsetRange& gap) { return gap.max > slice.next_begin; });
+  return gaps;
+}
 
 struct LiteQueueState {
   std::shared_ptr<const std::string> name;
@@ -373,16 +384,18 @@ class MessageStore : public LogAppender, public QueueReader {
   // The sorted names of the parent's lite queues. There may be a million, so call it on an executor that may
   // block.
   std::vector<std::shared_ptr<const std::string>> LiteQueuesOf(std::string_view parent) const;
-  // Deletes a topic's consume queues and lite queues. Its records stay in the log until they expire and can
-  // still be found by log offset or key. Later messages start at queue offset 0. `done` is called on a store
-  // executor once the deletion is durable, and must not block. Fails if the disk fails, or if writes are
-  // rejected even with DiskBudget::kIncludeReserve (then nothing changes and `done` is called before this
+  // Deletes a topic's consume queues and lite queues. Its records stay in the log until they expire, where
+  // ReadAt and Query find them; see EmptiedSince. Later messages start at queue offset 0. `done` is called on
+  // a store executor once the deletion is durable, and must not block. Fails if the disk fails, or if writes
+  // are rejected even with DiskBudget::kIncludeReserve (then nothing changes and `done` is called before this
   // returns). The deletion is not replicated through the log; use store/api/topic_command.h for that.
   // Threads: any.
   virtual void DeleteTopic(const std::string& topic, Completion<Done> done) = 0;
   // Whether the topic was deleted after the record was stored. If so, a delayed or retried copy of the record
   // must not be delivered to the topic, even if it has been re-created. Threads: any.
   virtual bool DeletedSince(std::string_view topic, const MessageView& record) const = 0;
+  // Like DeletedSince, but also true after a purge. No client's lookup may return such a record.
+  virtual bool EmptiedSince(std::string_view topic, const MessageView& record) const = 0;
   // Empties the topic's queues: readers skip all current messages, and queue offsets are not reset. See
   // DeleteTopic for `done` and errors. Threads: any.
   virtual void PurgeTopic(const std::string& topic, Completion<Done> done) = 0;

@@ -102,7 +102,7 @@ class TopicRetention {
   virtual bool Hides(const MessageView& record) const = 0;
   // The state of the topics at the last scan. Blocks.
   virtual TopicRetentionReport Report() const = 0;
-  // Increases whenever messages have been hidden.
+  // Increases whenever the start of a queue may have moved, whatever the cause.
   virtual uint64_t expiry_count() const = 0;
   // The number of segments that a disk or size limit deleted although a topic still needed them.
   virtual int64_t override_count() const = 0;

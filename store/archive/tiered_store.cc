@@ -262,7 +262,7 @@ std::optional<QueueSlice> TieredStore::Read(const StoreReader::ReadParams& param
                        local->status == ReadStatus::kOffsetFoundNull || local->skipped_deleted;
   // The archive may also have a message that has become corrupt since its upload.
   const bool corrupt =
-      local->skipped_removed || (local->blocked == Blocked::kUnreadable && local->next_begin == from);
+      !local->skipped.empty() || (local->blocked == Blocked::kUnreadable && local->next_begin == from);
   if (!deleted && !corrupt) return local;
   const auto archived = ArchivedPart(params.queue, range->max);
   const bool unarchived = !archived || from >= archived->end;

@@ -56,6 +56,10 @@ class TopicCleaner final {
     const MutexLock lock(mutex_);
     return published_.deleted.Covers(topic, record);
   }
+  bool PurgedSince(std::string_view topic, const MessageView& record) const {  // Threads: any.
+    const MutexLock lock(mutex_);
+    return published_.purged.Covers(topic, record);
+  }
   TombstoneOffsets ListTombstones() const;
   DeletedTopics CopyOfDeleted() const {  // Threads: any.
     const MutexLock lock(mutex_);

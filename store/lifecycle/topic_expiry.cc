@@ -90,7 +90,6 @@ void TopicExpiry::TrimNextLiteQueues() {
   for (const auto& queue : lite_page_) deps_.queues.AdvanceMin(queue, lite_floor_);
   const std::string last = lite_page_.back()->topic();
   lite_page_ = deps_.queues.LiteQueues(LiteQueueName(ParentOrSelf(last), ""), last, kLiteQueuesPerStep);
-  if (lite_page_.empty()) expiry_count_.fetch_add(1);
 }
 
 // Reads the disk for at most one topic per step, because this executor also creates the next segment.
@@ -152,9 +151,11 @@ TopicExpiry::TopicState TopicExpiry::ScanTopic(const std::string& topic, std::ch
       // Reading the record has verified the unit's position, but not its size.
       deps_.queues.AdvanceMin(queue, units[0].log_offset + 1);
       floor = std::max(floor, units[0].log_offset + 1);
+    }
+    if (floor.value > 0) {
+      deps_.catalogs.Hide(topic, floor);
       expiry_count_.fetch_add(1);
     }
-    if (floor.value > 0) deps_.catalogs.Hide(topic, floor);
   } else if (deps_.role() == LogRole::kLeader) {
     // After a truncation, an unconfirmed offset could refer to newer messages.
     const LogOffset end = std::min(scan.log_end, deps_.commit_log.confirmed());

@@ -55,7 +55,7 @@ class TopicExpiry final : public TopicRetention {
   std::optional<LogOffset> FloorAt(const std::string& topic, WallTime cutoff) const override;
   bool Hides(const MessageView& record) const override;
   TopicRetentionReport Report() const override;
-  uint64_t expiry_count() const override { return expiry_count_.load(); }
+  uint64_t expiry_count() const override { return expiry_count_.load() + deps_.queues.trim_count(); }
   int64_t override_count() const override { return override_count_.load(); }
 
   // Raises the minimum offsets of the topic's queues past the records below `floor`. Threads: also the
@@ -118,7 +118,7 @@ class TopicExpiry final : public TopicRetention {
   SnapshotCell<Scan> last_scan_;  // The last complete scan.
   std::atomic<bool> started_{false};
   std::atomic<bool> confirmed_{false};
-  std::atomic<uint64_t> expiry_count_{0};
+  std::atomic<uint64_t> expiry_count_{0};  // Counts what hides archived messages.
   std::atomic<int64_t> override_count_{0};
 
   Mutex mutex_;

@@ -243,7 +243,9 @@ Status QueueTable::Truncate(const std::shared_ptr<ConsumeQueue>& queue, LogOffse
 }
 
 void QueueTable::AdvanceMin(const std::shared_ptr<ConsumeQueue>& queue, LogOffset log_min) {
+  const QueueOffset before = queue->range().min;
   if (queue->AdvanceMin(log_min)) TrackChange(queue);
+  if (queue->range().min != before) trim_count_.fetch_add(1);
 }
 
 void QueueTable::AdvanceMinOfTopic(std::string_view topic, LogOffset log_min) {

@@ -61,6 +61,8 @@ class QueueTable final {
   Status Truncate(const std::shared_ptr<ConsumeQueue>& queue, LogOffset log_end, UnsyncedFiles& unsynced);
   void AdvanceMin(const std::shared_ptr<ConsumeQueue>& queue, LogOffset log_min);
   void AdvanceMinOfTopic(std::string_view topic, LogOffset log_min);
+  // Increases after the start of a queue has moved.
+  uint64_t trim_count() const { return trim_count_.load(); }
   // Like AdvanceMinOfTopic, but includes the topic's lite queues.
   void Purge(std::string_view topic, LogOffset below);
   bool Has(std::string_view topic) const;
@@ -152,6 +154,7 @@ class QueueTable final {
   // Recently used queues, so that Put usually needs no lock. None of them has been removed.
   std::array<std::shared_ptr<ConsumeQueue>, 32> recent_queues_;
   std::atomic<uint32_t> next_number_{0};
+  std::atomic<uint64_t> trim_count_{0};
 
   Mutex changes_mutex_;
   std::vector<std::shared_ptr<ConsumeQueue>> changed_ ORBITMQ_GUARDED_BY(changes_mutex_);

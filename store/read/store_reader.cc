@@ -129,6 +129,12 @@ struct StoreReader::Scan {
     return filter->MatchesProperties(properties);
   }
 
+  // The message at `at` is gone.
+  void Skip() {
+    if (slice.skipped.empty() || slice.skipped.back().max != at) slice.skipped.push_back({at, at});
+    slice.skipped.back().max += 1;
+  }
+
   void Add(Bytes record, bool cold) {
     slice.status = ReadStatus::kFound;
     slice.cold = slice.cold || cold;
@@ -351,7 +357,8 @@ bool StoreReader::WasRemovedByRepair(const QueueUnit& unit) const {
 bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const {
   const QueueUnit& unit = units.front();
   QueueSlice& slice = scan.slice;
-  const auto skip_deleted = [&slice] {
+  const auto skip_deleted = [&scan, &slice] {
+    scan.Skip();
     slice.skipped_deleted = true;
     if (slice.record_count == 0) slice.status = ReadStatus::kMessageWasRemoving;
     return true;
@@ -361,7 +368,7 @@ bool StoreReader::AddRecord(std::span<const QueueUnit> units, Scan& scan) const 
   scan.too_expensive = scan.shared_thread && (deleted || unit.record_bytes == kRemovedRecordBytes);
   if (scan.too_expensive) return false;
   if (IsFiller(unit) || (!deleted && WasRemovedByRepair(unit))) {
-    slice.skipped_removed = true;
+    scan.Skip();
     return true;
   }
   if (deleted &&
