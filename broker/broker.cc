@@ -233,7 +233,6 @@ Status BrokerProcess::Open() {
   offsets_lowered_ = clamped.ok() ? *clamped : 0;
   deleted_unread_ = std::make_unique<DeletedUnreadCounter>(
       DeletedUnreadCounter::Dependencies{env_, options_, *tables_.offsets, *store_});
-  deleted_unread_->Scan();
   topic_retention_ =
       std::make_unique<TopicRetentionSync>(env_.clock(), *tables_.topics, store_->topic_retention());
   env_.log().Info("consumer offsets checked", {{"lowered", static_cast<uint64_t>(offsets_lowered_)}});

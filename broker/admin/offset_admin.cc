@@ -137,7 +137,7 @@ proto::ConsumeStats OffsetAdmin::StatsOf(const proto::GetConsumeStatsRequestHead
   }
   if (!popped_topics.empty()) all.popped_topics = std::move(popped_topics);
   all.denied_consumer = deps_.find_denied_consumer(header.consumer_group);
-  for (const auto& [key, count] : deps_.deleted_unread.Totals()) {
+  for (const auto& [key, count] : deps_.deleted_unread.TotalsAfterScanOf(header.consumer_group)) {
     const KeyParts key_parts = SplitKey(key);
     if (key_parts.group != header.consumer_group || !topics.contains(std::string(key_parts.topic))) continue;
     all.deleted_unread = all.deleted_unread.value_or(0) + count;

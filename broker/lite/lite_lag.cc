@@ -65,7 +65,6 @@ class LiteLag::Pass final {
       Reader reader{name, &sums,
                     config != nullptr && config->attributes.contains(proto::lite_attribute::kWildcard)};
       if (const auto old = previous->groups.find(name); old != previous->groups.end()) {
-        reader.counts_losses = deps_.services.active();
         for (const auto& entry : old->second.largest) reader.listed.insert(entry.lite_topic);
         for (const auto& entry : old->second.oldest) reader.listed.insert(entry.lite_topic);
       }
@@ -122,7 +121,7 @@ class LiteLag::Pass final {
         if (!share.has_offset && !share.subscribed && !share.reader->wildcard) continue;
         unread.unclaimed = 0;
         if (!share.has_offset)
-          losses_counted_to_[LossKey(*share.reader, unread.queue)] = share.progress.begin;
+          starts_without_offset_[LossKey(*share.reader, unread.queue)] = share.progress.begin;
         Add(unread.queue, share);
       }
       unread.parent->unclaimed_messages += unread.unclaimed;
@@ -135,8 +134,7 @@ class LiteLag::Pass final {
     owner_.pause_end_ = deps_.clock.Monotonic() + visits_ * kPausePerLiteVisit;
     owner_.lookup_stride_ = 1 + wanted_lookups_ / kLiteAgeLookupsPerPass;
     ++owner_.pass_count_;
-    owner_.losses_counted_to_ = std::move(losses_counted_to_);
-    deps_.deleted_unread.AddExpired(losses_);
+    owner_.starts_without_offset_ = std::move(starts_without_offset_);
     owner_.snapshot_.Set(std::move(result_));
   }
 
@@ -145,7 +143,6 @@ class LiteLag::Pass final {
     std::string group;
     LiteGroupLag* sums = nullptr;
     bool wildcard = false;
-    bool counts_losses = false;  // The first pass only records where the queues start.
     std::set<std::string> listed{};
   };
   struct Share {
@@ -167,26 +164,25 @@ class LiteLag::Pass final {
     const QueuePosition position = deps_.offsets.Position({reader.group, unread.queue.topic, 0});
     const LiteProgress progress = LiteProgress::Of(position, range);
     if (progress.lag() > 0) unread.shares.push_back({&reader, progress, bool{position.committed}});
-    if (!position.committed) {
-      if (range.min.value == 0) return;
-      // Only a queue that was in the group's lag at the last pass counts, so a new group has lost nothing.
-      const auto before = owner_.losses_counted_to_.find(LossKey(reader, unread.queue));
-      if (before != owner_.losses_counted_to_.end()) CountLoss(reader, range.min.value - before->second);
-      return;
-    }
+    if (range.min.value > 0) CountLoss(reader, unread.queue, position, range.min);
+    if (!position.committed) return;
     unread.unclaimed = 0;
     if (progress.lag() == 0) reader.sums->end += progress.end;
-    if (*position.committed >= range.min.value) return;
-    const size_t key = LossKey(reader, unread.queue);
-    losses_counted_to_[key] = range.min.value;
-    CountLoss(reader, range.min.value - std::max(*position.committed, owner_.losses_counted_to_[key]));
   }
 
   static size_t LossKey(const Reader& reader, const QueueKey& queue) {
     return NameHash()(StrCat(queue.topic, '@', reader.group));
   }
-  void CountLoss(const Reader& reader, int64_t lost) {
-    if (reader.counts_losses && lost > 0) losses_[StrCat(reader.sums->parent, '@', reader.group)] += lost;
+  void CountLoss(const Reader& reader, const QueueKey& queue, const QueuePosition& position,
+                 QueueOffset start) {
+    GapLedger& gaps = deps_.offsets.gaps();
+    if (position.committed && *position.committed < start.value)
+      gaps.CountAhead({reader.group, queue}, *position.committed);
+    // Without an offset, only a queue that was in the group's lag at the last pass counts, so a new group has
+    // lost nothing.
+    const auto before = owner_.starts_without_offset_.find(LossKey(reader, queue));
+    if (before != owner_.starts_without_offset_.end() && deps_.services.active())
+      gaps.CountPoppedToStart({reader.group, queue}, before->second);
   }
 
   void Add(const QueueKey& queue, const Share& share) {
@@ -240,8 +236,7 @@ class LiteLag::Pass final {
   int64_t visits_ = 0;
   uint64_t wanted_lookups_ = 0;
   uint64_t lookups_ = 0;
-  std::unordered_map<size_t, int64_t> losses_counted_to_;
-  std::map<std::string, int64_t> losses_;  // By "parent@group".
+  std::unordered_map<size_t, int64_t> starts_without_offset_;
 };
 
 LiteLag::LiteLag(Dependencies deps) : deps_(deps) {}

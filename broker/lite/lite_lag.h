@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "broker/service/master_services.h"
-#include "broker/stats/deleted_unread_counter.h"
 #include "broker/stats/lag.h"
 #include "common/base/snapshot_cell.h"
 #include "remoting/protocol/bodies/cluster/lite_reports.h"
@@ -78,7 +77,7 @@ class LiteLag final {
     const ConsumerOffsets& offsets;
     store::MessageStore& store;
     MasterServices& services;
-    DeletedUnreadCounter& deleted_unread;
+    class DeletedUnreadCounter& deleted_unread;
   };
   explicit LiteLag(Dependencies deps);
   ~LiteLag();
@@ -108,9 +107,8 @@ class LiteLag final {
   MonoTime pause_end_{};
   uint64_t pass_count_ = 0;
   uint64_t lookup_stride_ = 1;
-  // Where a lite queue starts if that is beyond a group's offset, or if the group lags without an offset.
-  // The key is the hash of both names.
-  std::unordered_map<size_t, int64_t> losses_counted_to_;
+  // Where a lite queue starts if a group lags in it without an offset. The key is the hash of both names.
+  std::unordered_map<size_t, int64_t> starts_without_offset_;
 };
 
 }  // namespace orbitmq::broker

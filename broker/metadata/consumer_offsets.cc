@@ -89,6 +89,7 @@ Status ConsumerOffsets::Commit(const OffsetKey& key, int64_t offset, Holder crea
     queue.committed_on_slave = queue.committed_on_slave || (follower && previous != offset);
   });
   if (!admitted.ok() || previous == offset) return admitted;
+  gaps_.OnMoved(key.group, {std::string(key.topic), key.queue_id}, previous.get(), offset);
   if (on_commit_) on_commit_(key);
   const uint64_t change = change_count_.fetch_add(1, std::memory_order_relaxed) + 1;
   // A returning master compares timestamps to find out whether a slave has newer commits.
@@ -143,6 +144,21 @@ void ConsumerOffsets::RecordPull(const OffsetKey& key, int64_t from, int64_t nex
   });
 }
 
+std::optional<std::string> ConsumerOffsets::RecordGaps(const OffsetKey& key, const store::QueueSlice& slice,
+                                                       int64_t from, Holder creator) {
+  if (store::GapsOf(slice, {from}).empty()) return std::nullopt;
+  QueuePosition position;
+  // The limit on positions also bounds the ledger.
+  const Status admitted =
+      table_.Update(key, creator, [&position](QueuePosition& queue) { position = queue; });
+  int64_t count_from = admitted.ok() ? position.committed.get().value_or(from) : INT64_MAX;
+  // Apache's clients ask for the first message with offset 0, whatever has been deleted before they came.
+  if (!position.committed && from == 0 && position.next_pull != 0)
+    count_from = std::max(count_from, slice.min.value);
+  return gaps_.CountPull({std::string(key.group), {std::string(key.topic), key.queue_id}}, slice, {from},
+                         {count_from});
+}
+
 void ConsumerOffsets::RecordPop(const OffsetKey& key, int64_t next, int32_t in_flight) {
   (void)table_.Update(key, kPrivileged, [next, in_flight](QueuePosition& queue) {
     queue.next_pull = next;
@@ -171,13 +187,17 @@ bool ConsumerOffsets::PoppedRecently(std::string_view group, std::string_view to
 
 Status ConsumerOffsets::Reset(const OffsetKey& key, int64_t offset, Holder creator) {
   fences_.Inherit(key, creator);
-  const Status admitted = table_.Update(key, creator, [offset](QueuePosition& queue) {
+  OptionalOffset previous;
+  const Status admitted = table_.Update(key, creator, [offset, &previous](QueuePosition& queue) {
+    previous = queue.committed;
     queue.committed = queue.next_pull = queue.pending_reset = offset;
     queue.pop_in_flight = QueuePosition::kNotPopped;
     queue.topic_deleted = false;
     queue.reset_reports = 0;
   });
   if (!admitted.ok()) return admitted;
+  if (previous != offset)
+    gaps_.OnMoved(key.group, {std::string(key.topic), key.queue_id}, previous.get(), offset);
   change_count_.fetch_add(1, std::memory_order_relaxed);
   // Bump the version so that the slaves' existing copies are considered older.
   BumpVersion();
@@ -264,6 +284,7 @@ Status ConsumerOffsets::Fence(store::MessageStore& store, LogOffset reused_from,
 
 void ConsumerOffsets::RemoveGroup(std::string_view group) {
   table_.RemoveGroup(group);
+  gaps_.ForgetGroup(group);
   change_count_.fetch_add(1, std::memory_order_relaxed);
   BumpVersion();
   on_admin_change_();
@@ -289,6 +310,7 @@ bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
         std::erase_if(positions.queues, [](const QueuePosition& queue) { return !queue.topic_deleted; });
       });
   fences_.RemoveTopic(topic);
+  gaps_.ForgetTopic(topic);
   if (light && !found) return false;
   if (!light) RemoveLiteQueuesOf(topic);
   if (!light || (unchecked_resets_ += changed.size()) > kUncheckedResetsMax) {
@@ -335,27 +357,49 @@ ConsumerOffsets::GroupsAndTopics ConsumerOffsets::RemoveLiteQueues(const std::ve
   std::vector<OffsetTable::TopicRange> ranges;
   for (const std::string& name : names) ranges.push_back(OffsetTable::Only(name));
   GroupsAndTopics removed;
+  std::vector<std::pair<GapLedger::Reader, int64_t>> offsets;
   table_.UpdateRanges(ranges, [&](std::string_view group, std::string_view topic, TopicPositions& positions) {
+    if (const OptionalOffset committed = positions.queues.front().committed)
+      offsets.emplace_back(GapLedger::Reader{std::string(group), {std::string(topic), 0}}, *committed);
     positions.queues.clear();
     removed.emplace_back(group, topic);
   });
+  for (const auto& [reader, committed] : offsets) gaps_.CountPoppedToStart(reader, committed);
+  for (const std::string& name : names) gaps_.ForgetTopic(name);
   change_count_.fetch_add(removed.size(), std::memory_order_relaxed);
   for (const auto& [group, topic] : removed) Notify(topic, {{group, 0}});
   return removed;
 }
 
 void ConsumerOffsets::SkipPurgedMessages(std::string_view topic, store::QueueReader& queues) {
+  struct Loss {
+    GapLedger::Reader reader;
+    store::OffsetRange gap;
+    bool popped = false;
+  };
+  std::vector<Loss> losses;
   ChangedQueues changed;
   const auto skip = [&](std::string_view group, std::string_view name, TopicPositions& positions) {
     for (QueuePosition& queue : positions.queues) {
       const auto range = queues.Range(QueueKey{std::string(name), queue.id});
       if (!range || !queue.committed || *queue.committed >= range->min.value) continue;
+      const bool popped = queue.pop_in_flight != QueuePosition::kNotPopped;
+      losses.push_back(
+          {{std::string(group), {std::string(name), queue.id}}, {{*queue.committed}, range->min}, popped});
+      if (!popped) continue;
       queue.committed = range->min.value;
       if (name == topic) changed.emplace_back(group, queue.id);
     }
   };
   table_.UpdateRanges({OffsetTable::Only(topic)}, skip);
   table_.UpdateRanges({OffsetTable::LiteRangeOf(topic)}, skip);
+  for (const Loss& loss : losses) {
+    if (loss.popped) {
+      gaps_.CountPopped(loss.reader, loss.gap, GapLedger::Cause::kPurge);
+    } else {
+      gaps_.Count(loss.reader, loss.gap, GapLedger::Cause::kPurge);
+    }
+  }
   Notify(topic, changed);
   change_count_.fetch_add(1, std::memory_order_relaxed);
   BumpVersion();
@@ -456,3 +500,4 @@ void ConsumerOffsets::Flush(Completion<Done> done) {
 }
 
 }  // namespace orbitmq::broker
+#include "broker/gaps/gap_ledger.cc"

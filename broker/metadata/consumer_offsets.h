@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/gaps/gap_ledger.h"
 #include "broker/metadata/offset_copies.h"
 #include "broker/metadata/offset_fences.h"
 #include "broker/metadata/offset_table.h"
@@ -81,7 +82,12 @@ class ConsumerOffsets final : public ReplicatedTable {
 
   // Records that a group pulled from offset `from` and will continue at `next`. Neither value is persisted.
   void RecordPull(const OffsetKey& key, int64_t from, int64_t next, Holder creator);
-  // The same for a popped queue, until ClearPop. `in_flight` messages below `next` are unacknowledged.
+  // Counts the gaps that a pull from `from` skips, and lists them for the response. Call it before
+  // RecordPull.
+  std::optional<std::string> RecordGaps(const OffsetKey& key, const store::QueueSlice& slice, int64_t from,
+                                        Holder creator);
+  // Like RecordPull, for a popped queue, until ClearPop. `in_flight` messages below `next` are
+  // unacknowledged.
   void RecordPop(const OffsetKey& key, int64_t next, int32_t in_flight);
   void ClearPop(const OffsetKey& key);
   // Pop consumers need not send heartbeats, so their requests are the only sign that they are online.
@@ -114,6 +120,8 @@ class ConsumerOffsets final : public ReplicatedTable {
   // calls `on_saved` until that succeeds. Blocks: call it on the disk executor, or during startup.
   Status Fence(store::MessageStore& store, LogOffset reused_from, std::function<Status()> on_saved);
   OffsetFences& fences() { return fences_; }
+  // It synchronizes itself, and holds no offsets, so readers of the table may report to it too.
+  GapLedger& gaps() const { return gaps_; }
 
   void RemoveGroup(std::string_view group);
   // Handles the deletion of a topic. Its consumers may keep their old offsets and would skip messages if the
@@ -127,7 +135,8 @@ class ConsumerOffsets final : public ReplicatedTable {
   // Removes every group's position in these lite queues, which are sorted, and returns those positions.
   GroupsAndTopics RemoveLiteQueues(const std::vector<std::string>& names);
   void RemoveLiteQueuesOf(std::string_view parent);
-  // After a purge, advances offsets that are below the new start of their queue.
+  // After a purge, counts what the groups have lost. Advances only the offsets of popped queues, which ends
+  // their deliveries. A consumer that pulls learns of the gap from its old offset, even after a restart.
   void SkipPurgedMessages(std::string_view topic, store::QueueReader& queues);
   // Copies the offsets of one group to another; an empty topic means all. Errors: those of Commit.
   Status Clone(std::string_view from_group, std::string_view to_group, std::string_view topic,
@@ -189,6 +198,7 @@ class ConsumerOffsets final : public ReplicatedTable {
   OffsetTable table_;
   OffsetFences fences_;
   OffsetCopies copies_;
+  mutable GapLedger gaps_;
   std::atomic<uint64_t> change_count_{0};
   std::atomic<uint64_t> saved_change_count_{0};
   std::atomic<int64_t> version_counter_{0};

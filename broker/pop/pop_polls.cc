@@ -228,11 +228,16 @@ PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
   if (lite_client != nullptr && !found.delivered.empty()) deps_.lite.Delivered(*lite_client, found.delivered);
   if (poll.kind == PopPoll::Kind::kPeek) found.header.pop_time = 0;
   AdjustDeadline(parked, found.archive);
+  const auto add_gaps = [&] {
+    if (poll.kind == PopPoll::Kind::kPop)
+      found.header.orbitmq_gaps = deps_.service.offsets.gaps().TakeNotices(poll.group, poll.topic);
+  };
   if (found.messages_available) {
     ReplyHeader(parked.request, proto::NotificationResponseHeader{.has_msg = true});
   } else if (reads.missed()) {
     return Outcome::kAwaitsDisk;
   } else if (const size_t bytes = found.bytes; bytes > 0) {
+    add_gaps();
     auto undelivered = lifetime_.GuardOn(deps_.service.executor,
                                          [this, delivered = std::move(found.delivered)](int64_t pop_ms) {
                                            ExemptUndelivered(delivered, pop_ms);
@@ -252,6 +257,8 @@ PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
     return Outcome::kEmpty;
   } else {
     deps_.service.stats.RecordGetMiss();
+    // Clients take the other responses for errors.
+    if (found.limit_reason.empty() && found.archive == store::Blocked::kNo) add_gaps();
     ReplyEmptyPoll(parked.request, poll, std::move(found));
   }
   return Outcome::kReplied;

@@ -443,8 +443,9 @@ void PullHandler::Respond(PullJob job, store::QueueSlice slice, const Decision& 
   header.max_offset = slice.max.value;
   header.topic_sys_flag = job.topic_sys_flag;
   header.group_sys_flag = job.group_sys_flag;
-  deps_.offsets.RecordPull({job.group, job.read.queue.topic, job.read.queue.queue_id}, job.read.offset,
-                           slice.next_begin.value, job.request.holder());
+  const OffsetKey key{job.group, job.read.queue.topic, job.read.queue.queue_id};
+  header.orbitmq_gaps = deps_.offsets.RecordGaps(key, slice, job.read.offset, job.request.holder());
+  deps_.offsets.RecordPull(key, job.read.offset, slice.next_begin.value, job.request.holder());
   if (slice.record_count > 0) {
     deps_.stats.RecordGet(
         job.read.queue.topic, job.group,

@@ -4,19 +4,20 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "broker/config/broker_options.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/stats/deleted_names.h"
-#include "common/base/mutex.h"
 #include "common/env/env.h"
 #include "store/api/message_store.h"
 
 namespace orbitmq::broker {
 
-// Counts messages that retention deleted before a group had committed them. Their segments either expired or
-// were deleted early because of disk usage (diskSpaceCleanForciblyRatio) or retentionBytes. Messages
-// that a topic's reserve.time has hidden count as deleted.
+// Reports the losses in the GapLedger. A group that is stopped skips nothing yet, so this class also has the
+// ledger count what lies between each committed offset and the start of its queue.
+//
+// Threads: Scan on one executor at a time; the other methods on any.
 class DeletedUnreadCounter final {
  public:
   struct Dependencies {
@@ -25,33 +26,27 @@ class DeletedUnreadCounter final {
     const ConsumerOffsets& offsets;
     store::MessageStore& store;
   };
-  explicit DeletedUnreadCounter(Dependencies deps) : deps_(deps) {}
+  // Starts the ledger. What is gone by now has been reported by an earlier process.
+  explicit DeletedUnreadCounter(Dependencies deps);
 
-  // Counts and logs the messages lost since the last call. The first call only records where each queue
-  // starts. Cheap if the start of the log has not moved and no messages have been hidden.
+  // Counts the losses of the stopped groups, and logs all losses since the last call. Cheap if no queue has
+  // been trimmed. It skips lite queues, because LiteLag already visits them.
   void Scan();
-  // Adds losses by "parent@group". Scan skips lite queues, because LiteLag already visits them.
-  void AddExpired(const std::map<std::string, int64_t>& lost) { Add(lost, Cause::kTopicExpiry); }
-  // Adds the dead letters that a short disk has cost, by "dead-letter topic@group".
-  void AddDeadLetters(const std::map<std::string, int64_t>& lost) { Add(lost, Cause::kSegmentDeletion); }
   // Totals since startup, by "topic@group". Groups that lost nothing are omitted.
-  std::map<std::string, int64_t> Totals() const;
+  std::map<std::string, int64_t> Totals() const { return ledger_.Totals(); }
+  // Like Totals, but does not wait for the next scan to count the losses of this group.
+  std::map<std::string, int64_t> TotalsAfterScanOf(std::string_view group) const;
   void RemoveDeleted(DeletedNames& deleted);
 
  private:
-  enum class Cause : bool { kTopicExpiry, kSegmentDeletion };
-  void Add(const std::map<std::string, int64_t>& lost, Cause cause);
-  void LogLosses(const std::map<std::string, int64_t>& lost, Cause cause) const;
+  void CountAhead(std::string_view group, std::string_view topic, const TopicPositions& positions) const;
+  void LogLosses(const GapLedger::Counts& lost, GapLedger::Cause cause, bool segments_deleted) const;
 
   Dependencies deps_;
-  LogOffset log_begin_{-1};
-  uint64_t expiry_count_ = 0;  // TopicRetention::expiry_count at the last scan.
-  bool scanned_ = false;
-  // The queues are trimmed shortly after the log, so one more scan is needed after the log start moves.
-  bool rescan_ = false;
-  std::map<QueueKey, int64_t> queue_starts_;  // The start of each consumed queue at the last scan.
-  mutable Mutex mutex_;
-  std::map<std::string, int64_t> totals_ ORBITMQ_GUARDED_BY(mutex_);
+  GapLedger& ledger_;
+  LogOffset log_begin_;
+  bool log_begin_moved_ = false;  // At the last scan. The queues are trimmed shortly after the log.
+  uint64_t trim_count_ = 0;
 };
 
 }  // namespace orbitmq::broker

@@ -3,14 +3,13 @@
 
 #include <algorithm>
 #include <chrono>
-#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
 
-#include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/topics/topic_retention.h"
 #include "store/api/archive.h"
 
 namespace orbitmq::broker {
@@ -34,18 +33,13 @@ bool UnreadScanner::IsNearlyExpired(WallTime stored_at) const {
 
 void UnreadScanner::Poll() {
   CHECK_ON(deps_.worker);
-  if (scanning_ || deps_.clock.Monotonic() < next_scan_) return;
-  if (!KeepsUnread(*deps_.options.Get())) {
-    dead_letters_.clear();
-    return deps_.store.SetUnreadHold({});
-  }
   CountLostDeadLetters();
+  if (scanning_ || deps_.clock.Monotonic() < next_scan_) return;
+  if (!KeepsUnread(*deps_.options.Get())) return deps_.store.SetUnreadHold({});
   const auto oldest = deps_.store.EarliestStoreTime();
   // An empty hold keeps the entire log.
-  if (!oldest || !IsNearlyExpired(*oldest) || !deps_.tables_are_current()) {
-    dead_letters_.clear();
+  if (!oldest || !IsNearlyExpired(*oldest) || !deps_.tables_are_current())
     return deps_.store.SetUnreadHold({});
-  }
   scanning_ = true;
   scan_begin_ = deps_.clock.Monotonic();
   log_end_ = deps_.store.watermarks().dispatched;
@@ -85,12 +79,18 @@ void UnreadScanner::ListBacklogs() {
              {RetryTopic(group), PopRetryTopic(topic, group), PopRetryTopicV2(topic, group)})
           AddUnvisitedQueues(group, retries);
       });
+  for (const QueueKey& queue : DeadLetterQueues()) AddBacklog(GroupOfRetryOrDlqTopic(queue.topic), queue, 0);
+}
+
+std::vector<QueueKey> UnreadScanner::DeadLetterQueues() const {
+  std::vector<QueueKey> queues;
   for (const TopicRef& topic : deps_.topics.List()) {
     const std::string& name = topic->config.topic_name;
     if (!IsDlqTopic(name)) continue;
     for (QueueId id = 0; id < std::max(topic->config.read_queue_nums, topic->config.write_queue_nums); ++id)
-      AddBacklog(GroupOfRetryOrDlqTopic(name), {name, id}, 0);
+      queues.push_back({name, id});
   }
+  return queues;
 }
 
 Progress UnreadScanner::Step() {
@@ -122,10 +122,6 @@ void UnreadScanner::Finish() {
     if (listed.size() > kUnreadHoldersMax || (stored_at && !IsNearlyExpired(*stored_at))) break;
     if (stored_at) hold.holders.push_back({backlog.group, std::string(topic), backlog.begin, *stored_at});
   }
-  CountLostDeadLetters();
-  dead_letters_.clear();
-  std::ranges::copy_if(backlogs, std::back_inserter(dead_letters_),
-                       [](const Backlog& backlog) { return IsDlqTopic(backlog.queue.topic); });
   deps_.store.SetUnreadHold(std::move(hold));
   scanning_ = false;
   next_ = 0;
@@ -133,19 +129,27 @@ void UnreadScanner::Finish() {
   next_scan_ = now + (now - scan_begin_) * kUnreadScanPauseFactor;
 }
 
-// A purge or a reserve.time also moves the start of a queue, but leaves the letter's segment in the log.
+// No offset passes a dead letter, so the start of its queue shows every loss. A purge and a reserve.time are
+// how operators dispose of dead letters, and do not count.
 void UnreadScanner::CountLostDeadLetters() {
+  const uint64_t count = deps_.store.topic_retention().expiry_count() + deps_.store.archive().change_count();
+  if (count == expiry_count_ || deps_.store.archive().LacksUnarchivedSegments()) return;
+  const auto options = deps_.options.Get();
   // A slave counts nothing, because its master may still have the messages.
-  if (deps_.options.Get()->broker_role == BrokerRole::kSlave) return;
-  const LogOffset log_begin = deps_.store.watermarks().min;
-  std::map<std::string, int64_t> lost;
-  for (Backlog& letters : dead_letters_) {
-    const auto range = letters.begin < log_begin ? deps_.store.Range(letters.queue) : std::nullopt;
-    if (!range || range->min <= letters.from) continue;
-    lost[StrCat(letters.queue.topic, '@', letters.group)] += range->min - letters.from;
-    letters.from = range->min;
+  const bool counts = std::exchange(expiry_count_, count).has_value() && KeepsUnread(*options) &&
+                      options->broker_role != BrokerRole::kSlave;
+  std::map<std::string, int64_t> purged_at = deps_.store.ListTombstones().purged;
+  std::map<QueueKey, QueueOffset> before = std::exchange(dead_letter_starts_, {});
+  for (const QueueKey& queue : DeadLetterQueues()) {
+    const QueueOffset start = dead_letter_starts_[queue] =
+        deps_.store.Range(queue).value_or(store::OffsetRange{}).min;
+    const TopicRef topic = deps_.topics.Find(queue.topic);
+    if (!counts || topic == nullptr || proto::ReserveTimeOf(topic->config) ||
+        purged_at[queue.topic] > deps_.store.watermarks().min.value)
+      continue;
+    deps_.offsets.gaps().Count({std::string(GroupOfRetryOrDlqTopic(queue.topic)), queue},
+                               {before[queue], start}, GapLedger::Cause::kRetention);
   }
-  deps_.losses.AddDeadLetters(lost);
 }
 
 }  // namespace orbitmq::broker

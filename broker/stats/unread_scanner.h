@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,7 +12,6 @@
 #include "broker/config/broker_options.h"
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/topic_table.h"
-#include "broker/stats/deleted_unread_counter.h"
 #include "common/env/coalesced_task.h"
 #include "store/api/message_store.h"
 
@@ -30,7 +31,7 @@ class UnreadScanner final {
     const TopicTable& topics;
     const ConsumerOffsets& offsets;
     store::MessageStore& store;
-    DeletedUnreadCounter& losses;
+    class DeletedUnreadCounter& losses;
     // A replica's saved tables may lack the groups and resets from while it was down.
     std::function<bool()> tables_are_current;
   };
@@ -52,6 +53,7 @@ class UnreadScanner final {
   void AddUnvisitedQueues(std::string_view group, const std::string& topic);
   Progress Step();
   void Finish();
+  std::vector<QueueKey> DeadLetterQueues() const;
   void CountLostDeadLetters();
   bool IsNearlyExpired(WallTime stored_at) const;
 
@@ -62,7 +64,9 @@ class UnreadScanner final {
   LogOffset log_end_;  // The scan has seen every message below it.
   MonoTime scan_begin_{};
   MonoTime next_scan_{};
-  std::vector<Backlog> dead_letters_;  // Of the previous scan.
+  // Up to where each dead-letter queue's deletions have been judged, and the store's expiry_count by then.
+  std::map<QueueKey, QueueOffset> dead_letter_starts_;
+  std::optional<uint64_t> expiry_count_;
   CoalescedTask task_;
 };
 

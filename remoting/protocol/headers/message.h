@@ -110,11 +110,12 @@ struct PullMessageResponseHeader {
   std::optional<int32_t> topic_sys_flag{};
   std::optional<int32_t> group_sys_flag{};
   std::optional<int32_t> forbidden_type{};
+  std::optional<std::string> orbitmq_gaps{};  // OrbitMQ extension: see bodies/groups/gap_list.h.
   ORBITMQ_FIELDS(PullMessageResponseHeader, ORBITMQ_REQUIRED(suggest_which_broker_id),
                  ORBITMQ_REQUIRED(next_begin_offset), ORBITMQ_REQUIRED(min_offset),
                  ORBITMQ_REQUIRED(max_offset), ORBITMQ_OPTIONAL(offset_delta),
                  ORBITMQ_OPTIONAL(topic_sys_flag), ORBITMQ_OPTIONAL(group_sys_flag),
-                 ORBITMQ_OPTIONAL(forbidden_type))
+                 ORBITMQ_OPTIONAL(forbidden_type), ORBITMQ_OPTIONAL(orbitmq_gaps))
 };
 
 struct ConsumerSendMsgBackRequestHeader {

@@ -53,11 +53,13 @@ struct PopMessageResponseHeader {
   std::string start_offset_info{};
   std::string msg_offset_info{};
   std::string order_count_info{};
-  std::optional<bool> orbitmq_leasable{};  // OrbitMQ extension: the broker has applied kLeaseHolderKey.
+  std::optional<bool> orbitmq_leasable{};     // OrbitMQ extension: the broker has applied kLeaseHolderKey.
+  std::optional<std::string> orbitmq_gaps{};  // OrbitMQ extension: see bodies/groups/gap_list.h.
   ORBITMQ_FIELDS(PopMessageResponseHeader, ORBITMQ_REQUIRED(pop_time), ORBITMQ_REQUIRED(invisible_time),
                  ORBITMQ_REQUIRED(revive_qid), ORBITMQ_OPTIONAL(rest_num),
                  ORBITMQ_OPTIONAL(start_offset_info), ORBITMQ_OPTIONAL(msg_offset_info),
-                 ORBITMQ_OPTIONAL(order_count_info), ORBITMQ_OPTIONAL(orbitmq_leasable))
+                 ORBITMQ_OPTIONAL(order_count_info), ORBITMQ_OPTIONAL(orbitmq_leasable),
+                 ORBITMQ_OPTIONAL(orbitmq_gaps))
 };
 
 // ACK_MESSAGE (200051).
