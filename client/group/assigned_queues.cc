@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "client/group/gap_report.h"
 #include "client/group/group_member.h"
 #include "client/group/offset_file.h"
 #include "client/runtime/completion_group.h"
@@ -295,6 +296,10 @@ void AssignedQueues::CommitLocally(const MessageQueue& queue, int64_t offset, Co
 }
 
 void AssignedQueues::OnRequestFailed(const Status& error) { member_.ReportIfDenied(error); }
+
+void AssignedQueues::OnGap(const MessageQueue& queue, int64_t offset, int64_t count) {
+  ReportGap(member_, queue, offset, count);
+}
 
 void AssignedQueues::OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) {
   const QueuePtr assigned = Find(queue.queue());

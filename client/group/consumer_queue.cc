@@ -11,6 +11,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/groups/gap_list.h"
 #include "remoting/protocol/codes.h"
 
 namespace orbitmq::client {
@@ -30,15 +31,11 @@ constexpr Duration kPullTimeout = std::chrono::seconds(30);
 constexpr Duration kParkedTimeMin = std::chrono::milliseconds(20);
 constexpr Duration kNotParkedDelay = std::chrono::milliseconds(50);
 constexpr int64_t kSuspendMillis = 15000;
-// How many times an undecodable record is pulled, once per second, before an error is logged. The prefix
-// identifies the record because it contains the log offset.
-constexpr int kUndecodablePullsMax = 30;
-constexpr size_t kRecordPrefixBytes = 64;
 constexpr Duration kTimestampDefault = std::chrono::minutes(30);
 
-// A reset is the only reason for a broker to reject an offset within the queue's range.
+// Except for a gap, a reset is the only reason for a broker to reject an offset within the queue's range.
 bool ReportsReset(const net::PullReply& reply, int64_t requested_offset) {
-  if (reply.status != net::PullStatus::kOffsetIllegal) return false;
+  if (reply.status != net::PullStatus::kOffsetIllegal || reply.header.orbitmq_gaps) return false;
   return reply.offset_reset ||
          (requested_offset >= reply.header.min_offset && requested_offset <= reply.header.max_offset);
 }
@@ -390,10 +387,15 @@ void ConsumerQueue::OnOffsetRejected(const net::PullReply& reply) {
   if (ReportsReset(reply, requested)) return Follow({OffsetMove::Cause::kReset, suggested});
   if (requested > reply.header.max_offset) return Follow({OffsetMove::Cause::kTruncated, suggested});
   // The window may hold the last copies of earlier messages, so treat the gap like filtered messages.
-  owner_.log().Warn("the broker has deleted messages that were not pulled yet; skipping them",
-                    {{"queue", QueueToString(queue())}, {"requested", requested}, {"new_offset", suggested}});
-  window_->AdvanceReadOffset(suggested);
+  AdvancePastGaps(reply, requested, suggested);
   MaybePull();
+}
+
+void ConsumerQueue::AdvancePastGaps(const net::PullReply& reply, int64_t requested, int64_t offset) {
+  for (const proto::Gap& gap : proto::GapsOfPull(reply.header, requested)) {
+    if (gap.offset + gap.count <= offset) owner_.OnGap(queue(), gap.offset, gap.count);
+  }
+  window_->AdvanceReadOffset(offset);
 }
 
 void ConsumerQueue::OnEmptyPull(const net::PullReply& reply) {
@@ -402,7 +404,7 @@ void ConsumerQueue::OnEmptyPull(const net::PullReply& reply) {
   const auto next = owner_.instance().routes().FindReplica(queue().broker_name, next_pull_broker_id_);
   if (!next || next->id != next_pull_broker_id_) owner_.instance().RefreshRoute({queue().topic});
   const int64_t before = window_->next_read_offset();
-  window_->AdvanceReadOffset(reply.header.next_begin_offset);
+  AdvancePastGaps(reply, before, reply.header.next_begin_offset);
   // If the broker did not park the pull (it is full or shutting down), back off to avoid a busy loop.
   const bool parked = owner_.instance().Now() - pull_started_ >= kParkedTimeMin;
   if (parked || window_->next_read_offset() != before) return MaybePull();
@@ -430,7 +432,8 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
   const int32_t fitting = pull_size_.CountFitting(owner_.budget().ResponseBytesMax(owner_.queue_count()));
   if (fitting < std::ssize(pulled.messages) && fitting < requested_count_) return MaybePull();
   std::vector<ReceivedMessage> fresh;
-  int64_t decoded_up_to = window_->next_read_offset();
+  const int64_t requested = window_->next_read_offset();
+  int64_t decoded_up_to = requested;
   fresh.reserve(pulled.messages.size());
   for (ReceivedMessage& message : pulled.messages) {
     decoded_up_to = std::max(decoded_up_to, message.queue_offset() + 1);
@@ -439,7 +442,7 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
     if (window_->Put(message)) fresh.push_back(std::move(message));
   }
   // Messages before an undecodable record are valid. The rest are pulled again rather than skipped.
-  window_->AdvanceReadOffset(pulled.status.ok() ? reply.header.next_begin_offset : decoded_up_to);
+  AdvancePastGaps(reply, requested, pulled.status.ok() ? reply.header.next_begin_offset : decoded_up_to);
   window_->ChargeResponse(fresh.size(), bytes);
   if (reply.header.max_offset > window_->next_read_offset())
     pull_size_.ExpectBacklog(reply.header.max_offset - window_->next_read_offset(), bytes);
@@ -451,38 +454,15 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
   MaybePull();
 }
 
-// The Java client silently skips the rest of the response. This client waits at a corrupt record, which
-// another replica may have intact. A record that was stored in an unusable form is skipped by advancing one
-// offset. If that offset belonged to a filtered-out message, the same record arrives again and is skipped
-// immediately.
+// Skips by one offset. If that belonged to a filtered-out message, the same record arrives again and is
+// skipped immediately.
 void ConsumerQueue::OnUndecodable(std::string_view record, const Status& error) {
-  const std::string_view prefix = record.substr(0, kRecordPrefixBytes);
-  if (prefix != undecodable_prefix_) {
-    undecodable_prefix_ = prefix;
-    undecodable_pulls_ = 0;
-  }
-  const std::string name = StrCat(queue().topic, "/", queue().broker_name, "/", queue().queue_id);
-  if (++undecodable_pulls_ < kUndecodablePullsMax) {
-    if (undecodable_pulls_ == 1) {
-      owner_.log().Warn(
-          "cannot decode a pulled message; retrying",
-          {{"queue", name}, {"offset", window_->next_read_offset()}, {"reason", error.ToString()}});
-    }
+  const int64_t offset = window_->next_read_offset();
+  if (undecodable_.OnPulled({queue(), offset, record, error}, owner_.log()) !=
+      UndecodableRecord::Action::kSkip)
     return ScheduleRetry(kErrorDelay);
-  }
-  if (!DecodeMessage(record, BodyCheck::kVerifyCrc).ok()) {
-    owner_.log().Error(
-        "waiting at a corrupt message; repair the broker's store, or reset the group's offset",
-        {{"queue", name}, {"offset", window_->next_read_offset()}, {"reason", error.ToString()}});
-    undecodable_pulls_ = 1;
-    return ScheduleRetry(kErrorDelay);
-  }
-  owner_.log().Error("skipping a message that cannot be decoded after repeated pulls",
-                     {{"queue", name},
-                      {"offset", window_->next_read_offset()},
-                      {"pulls", undecodable_pulls_},
-                      {"reason", error.ToString()}});
-  window_->AdvanceReadOffset(window_->next_read_offset() + 1);
+  owner_.OnGap(queue(), offset, 1);
+  window_->AdvanceReadOffset(offset + 1);
   ScheduleRetry(kNotParkedDelay);
 }
 

@@ -16,6 +16,7 @@
 #include "client/group/process_queue.h"
 #include "client/group/pull_size.h"
 #include "client/group/queue_claim.h"
+#include "client/group/undecodable_record.h"
 #include "client/runtime/client_instance.h"
 #include "common/filter/message_filter.h"
 #include "common/filter/subscription.h"
@@ -65,6 +66,8 @@ class ConsumerQueueOwner {
   virtual void OnRequestFailed(const Status& error) = 0;
   // Called after new messages have been added to the queue's window.
   virtual void OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) = 0;
+  // Called when the queue skips `count` messages from `offset` on, because they cannot be delivered.
+  virtual void OnGap(const MessageQueue& queue, int64_t offset, int64_t count) = 0;
   // Commits the offset of a broadcasting member, which does not use the broker. `done` is optional.
   virtual void CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) = 0;
   // Called when the queue has followed an OffsetMove and cleared its window. Must call Persist, and may drop
@@ -90,8 +93,7 @@ struct ConsumerQueueOptions {
 //   2. After Drop, nothing is pulled or delivered, and only a reset moves the commit point.
 //   3. A failed query for the group's offset is retried; it is never treated as "no offset".
 //   4. Only CommitPoint::ToCommit() is ever committed.
-//   5. A corrupt record is never skipped. An intact but undecodable one is pulled kUndecodablePullsMax times
-//      and then skipped with an ERROR log line, so that a producer cannot block the queue.
+//   5. A corrupt record is never skipped. The owner learns of every message that is, unless it was filtered.
 class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_shared_from_this<ConsumerQueue> {
  public:
   ConsumerQueue(ConsumerQueueOwner& owner, ConsumerQueueOptions options);
@@ -192,6 +194,8 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   void OnPullReply(const Result<net::PullReply>& reply);
   void OnUnawaitedReply(int64_t requested_offset, const Result<net::PullReply>& reply);
   void OnOffsetRejected(const net::PullReply& reply);
+  // Moves the read offset to `offset`, and reports the gaps below it that the response has.
+  void AdvancePastGaps(const net::PullReply& reply, int64_t requested, int64_t offset);
   void OnEmptyPull(const net::PullReply& reply);
   void OnMessagesFound(const net::PullReply& reply);
   void OnPullFailed(const Status& error);
@@ -225,9 +229,7 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   Endpoint last_pull_address_;  // Destination of the last pull.
   int64_t last_pull_ms_ = 0;
   int64_t last_consume_ms_ = 0;
-  // The first bytes of the undecodable record, and the number of times it has been pulled.
-  std::string undecodable_prefix_;
-  int undecodable_pulls_ = 0;
+  UndecodableRecord undecodable_;
   Timer timer_;
 };
 

@@ -7,6 +7,9 @@
 #include <string_view>
 #include <utility>
 
+#include "client/group/gap_report.h"
+#include "remoting/protocol/bodies/groups/gap_list.h"
+
 namespace orbitmq::client {
 namespace {
 
@@ -74,6 +77,8 @@ PopClient::PopResult PopClient::OnPopped(const net::PopReply& reply, const PopRe
                                          const MessageFilter* filter) {
   const MessageQueue& from = request.from;
   const std::string& group = member_.options().group;
+  for (const proto::Gap& gap : proto::ParseGaps(reply.header.orbitmq_gaps))
+    ReportGap(member_, {gap.topic, from.broker_name, gap.queue_id}, gap.offset, gap.count);
   PoppedRecords records =
       request.lite ? DecodeLitePopped(reply, from, group)
                    : DecodePopped(reply, from, {group, member_.instance().RouteTopicOf(from.topic)});

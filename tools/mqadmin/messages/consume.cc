@@ -11,6 +11,7 @@
 #include "common/base/strings.h"
 #include "common/filter/message_filter.h"
 #include "common/message/lite_topic.h"
+#include "remoting/protocol/bodies/groups/gap_list.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/query/messages/queue_reading.h"
@@ -267,8 +268,9 @@ class TopicReader final {
       if (options_.until_end) queue.span.end = std::min(queue.span.end, queue.span.begin);
       return {};
     }
+    const bool has_gaps = WarnOfGaps(queue, reply);
     // After a reset, the offset may be unchanged.
-    if (reply.status == net::PullStatus::kOffsetIllegal && next != queue.span.begin) {
+    if (reply.status == net::PullStatus::kOffsetIllegal && next != queue.span.begin && !has_gaps) {
       session_.Warn(StrCat(queue.span.queue.broker_name, " queue ", queue.span.queue.queue_id, ": offset ",
                            queue.span.begin, reply.offset_reset ? " was reset" : " is out of range",
                            "; continuing at ", next));
@@ -291,6 +293,16 @@ class TopicReader final {
     }
     if (options_.left > 0) queue.span.begin = std::max(queue.span.begin, next);
     return {};
+  }
+
+  bool WarnOfGaps(const OpenQueue& queue, const net::PullReply& reply) {
+    if (reply.offset_reset) return false;
+    const std::vector<proto::Gap> gaps = proto::GapsOfPull(reply.header, queue.span.begin);
+    for (const proto::Gap& gap : gaps) {
+      session_.Warn(StrCat(queue.span.queue.broker_name, " queue ", queue.span.queue.queue_id, ": skipping ",
+                           Pluralize(gap.count, "deleted message"), " from offset ", gap.offset));
+    }
+    return !gaps.empty();
   }
 
   void Write(const ShownMessage& message) {
