@@ -130,7 +130,7 @@ Result<bool> TopicAdmin::SetStartOffsets(const proto::TopicConfig& config, std::
                          "ask a super user to run mqadmin extendTopics"));
   }
   // A group that only other brokers know has not read the existing queues either.
-  for (QueueId id = 0; id < config.read_queue_nums; ++id) {
+  for (QueueId id = 0; id < std::max(config.read_queue_nums, config.write_queue_nums); ++id) {
     if (id == first_added) groups.insert(known.begin(), known.end());
     for (const std::string& group : groups) {
       const OffsetKey key{group, topic, id};

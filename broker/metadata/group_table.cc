@@ -220,6 +220,22 @@ Status GroupTable::Update(proto::SubscriptionGroupConfig config, Holder creator)
   return {};
 }
 
+void GroupTable::ChangeStart(std::string_view group,
+                             const std::function<void(std::optional<proto::GroupStart>&)>& change) {
+  {
+    MutexLock lock(mutex_);
+    const auto found = groups_.find(group);
+    if (found == groups_.end() || version_.follower()) return;
+    proto::SubscriptionGroupConfig config = *found->second;
+    change(config.orbitmq_start);
+    if (config == *found->second || !CheckCapacity(FileBytesOf(config), FileBytesOf(*found->second)).ok())
+      return;
+    if (version_.logs_changes() && !CheckTableChange(proto::EncodeBody(config)).ok()) return;
+    Insert(std::move(config));
+  }
+  Save({});
+}
+
 std::vector<CopyStep> GroupTable::CopyFrom(const CopySource& source) {
   if (source.kind == CopySource::Kind::kSlave) return {};
   const auto groups = std::make_shared<std::optional<Copy::Pages>>();  // Set between the two steps.

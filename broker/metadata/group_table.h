@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +44,10 @@ class GroupTable final : public ReplicatedTable {
   // kResourceExhausted: the limit is reached, or the file would become too large to load at the next startup.
   Status Update(proto::SubscriptionGroupConfig config, Holder creator = kPrivileged);
   bool Delete(std::string_view group);
+  // Calls `change`, under the table's lock, with the start of an existing group. Does nothing on a slave or
+  // if the file is full.
+  void ChangeStart(std::string_view group,
+                   const std::function<void(std::optional<proto::GroupStart>&)>& change);
 
   // Whether the group may read the topic (request 353).
   Status SetReadable(std::string_view group, std::string_view topic, bool readable);

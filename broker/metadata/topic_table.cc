@@ -86,7 +86,35 @@ Status TopicTable::Read(std::string_view text) {
   return {};
 }
 
+// Apache's brokers accept more write queues than read queues, and no group has an offset in the surplus.
+void TopicTable::RevealUnreadableQueues(proto::TopicConfig& config) {
+  if (config.read_queue_nums < config.write_queue_nums)
+    unknown_consumers_.try_emplace(config.topic_name, std::max(config.read_queue_nums, 0));
+  config.read_queue_nums = std::max(config.read_queue_nums, config.write_queue_nums);
+  if (!config.kept_queue_nums) return;
+  config.kept_queue_nums = std::max(*config.kept_queue_nums, config.write_queue_nums);
+  if (*config.kept_queue_nums >= config.read_queue_nums) config.kept_queue_nums.reset();
+}
+
+void TopicTable::SetUnknownConsumers(const std::string& topic, std::optional<QueueId> first_queue) {
+  MutexLock lock(mutex_);
+  unknown_consumers_.erase(topic);
+  if (first_queue) unknown_consumers_.emplace(topic, *first_queue);
+}
+
+bool TopicTable::HasUnknownConsumers(std::string_view topic, QueueId queue) const {
+  MutexLock lock(mutex_);
+  const auto found = unknown_consumers_.find(topic);
+  return found != unknown_consumers_.end() && queue >= found->second;
+}
+
+std::map<std::string, QueueId> TopicTable::TopicsWithUnknownConsumers() const {
+  MutexLock lock(mutex_);
+  return {unknown_consumers_.begin(), unknown_consumers_.end()};
+}
+
 void TopicTable::AddLoaded(proto::TopicConfig config) {
+  RevealUnreadableQueues(config);
   if (config.kept_queue_nums) any_draining_.store(true, std::memory_order_relaxed);
   TopicRef& slot = topics_[config.topic_name];
   slot = std::make_shared<const TopicEntry>(std::move(config), 0);
@@ -181,6 +209,7 @@ Status TopicTable::Admit(Holder creator) const {
 }
 
 TopicRef TopicTable::Insert(proto::TopicConfig config) {
+  RevealUnreadableQueues(config);
   RecordChange(version_.Record("put", [&] { return proto::EncodeBody(config); }), &config);
   TopicRef& slot = topics_[config.topic_name];
   if (config.kept_queue_nums) any_draining_.store(true, std::memory_order_relaxed);
@@ -254,6 +283,7 @@ Result<TopicRef> TopicTable::CreateForSend(const AutoCreateRequest& request) {
   deps_.env.log().Info("topic created by a send",
                        {{"topic", request.topic}, {"queues", created->config.write_queue_nums}});
   SaveAndNotify();
+  on_created_(request.topic);
   return created;
 }
 
@@ -307,6 +337,8 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
       CheckCanHaveLiteTopics(config.topic_name, *deps_.options.Get(), deps_.format_level.active());
   const bool tiered = !deps_.options.Get()->tiered_store_url.empty();
   config.topic_sys_flag &= ~proto::kRouteFlagsOfDedup;  // Admin tools copy the flags from the route.
+  config.read_queue_nums = std::max(config.read_queue_nums, config.write_queue_nums);
+  TopicRef created;
   {
     MutexLock lock(mutex_);
     const auto found = topics_.find(config.topic_name);
@@ -345,9 +377,10 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
         config.kept_queue_nums = before.kept_queue_nums;
       }
     }
-    Insert(std::move(config));
+    if (TopicRef inserted = Insert(std::move(config)); creating) created = std::move(inserted);
   }
   SaveAndNotify();
+  if (created != nullptr) on_created_(created->config.topic_name);
   return {};
 }
 
@@ -400,6 +433,7 @@ bool TopicTable::Delete(std::string_view topic) {
   {
     MutexLock lock(mutex_);
     existed = topics_.erase(std::string(topic)) > 0;
+    unknown_consumers_.erase(std::string(topic));
     // A replica may still have the topic if an earlier master failed while deleting it.
     if (!existed && !version_.logs_changes()) return false;
     RecordChange(version_.Record("delete", [&] { return std::string(topic); }));

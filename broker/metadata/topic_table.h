@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -73,6 +74,7 @@ using TopicRef = std::shared_ptr<const TopicEntry>;
 // Threads: any. One leaf lock guards the map; entries are immutable and are used outside the lock. The table
 // itself is not an immutable snapshot because, as in Apache, any send may create a topic, which requires an
 // atomic check and insert. Format: Apache's config/topics.json.
+// Invariant: every writable queue is readable, whatever counts a request, a file or a master has given.
 class TopicTable final : public ReplicatedTable {
  public:
   struct Dependencies {
@@ -126,6 +128,13 @@ class TopicTable final : public ReplicatedTable {
   // Returns false if the topic did not exist.
   bool Delete(std::string_view topic);
 
+  // For ConsumerDiscovery, which does not yet know all groups that must read the topic's queues from
+  // `first_queue` on. nullopt withdraws that. The table itself sets it for the queues that a file or a master
+  // has left unreadable. Not persisted.
+  void SetUnknownConsumers(const std::string& topic, std::optional<QueueId> first_queue);
+  bool HasUnknownConsumers(std::string_view topic, QueueId queue) const;
+  std::map<std::string, QueueId> TopicsWithUnknownConsumers() const;
+
   // Whether this entry has been persisted. Messages are not acknowledged before that, because
   // they would be unreadable if a crash lost their topic.
   bool IsDurable(const TopicEntry& entry) const {
@@ -157,8 +166,11 @@ class TopicTable final : public ReplicatedTable {
 
   // Called after every change, on the thread that made it; must not block. Set before use.
   void OnChange(UniqueFunction<void()> listener) { on_change_ = std::move(listener); }
+  // Likewise, after a send or an administrator has created a topic.
+  void OnCreated(UniqueFunction<void(const std::string&)> listener) { on_created_ = std::move(listener); }
 
  private:
+  void RevealUnreadableQueues(proto::TopicConfig& config) ORBITMQ_REQUIRES(mutex_);
   Status Read(std::string_view text);
   void AddSystemTopics();
   void AddSystemTopic(std::string_view name, int32_t queues, int32_t perm);
@@ -184,6 +196,8 @@ class TopicTable final : public ReplicatedTable {
   uint64_t last_change_seq_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   std::atomic<uint64_t> persisted_change_seq_{0};
   UniqueFunction<void()> on_change_;
+  UniqueFunction<void(const std::string&)> on_created_ = [](const std::string&) {};
+  NameMap<QueueId> unknown_consumers_ ORBITMQ_GUARDED_BY(mutex_);
   // Whether a topic has draining queues, or had some at the last call to DrainingTopics().
   mutable std::atomic<bool> any_draining_{false};
   PersistedFile file_;

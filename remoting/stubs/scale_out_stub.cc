@@ -67,6 +67,13 @@ void ScaleOutStub::GetGroupSettings(const Endpoint& to, Duration timeout,
   FetchTable<Groups>(rpc_, to, timeout, std::move(on_groups));
 }
 
+void ScaleOutStub::GetGroupStarts(const Endpoint& to, Duration timeout,
+                                  Completion<proto::SubscriptionGroupWrapper> done) {
+  proto::Command request = BareRequest(proto::RequestCode::kGetAllSubscriptiongroupConfig);
+  request.ext.Set(proto::kGroupStartsField, "true");
+  Invoke(rpc_, to, AllowMultiFrameResponse(std::move(request)), timeout, std::move(done));
+}
+
 void ScaleOutStub::SetForbidden(const Endpoint& to, const proto::UpdateGroupForbiddenRequestHeader& header,
                                 Duration timeout, Completion<Done> done) {
   Invoke(rpc_, to, proto::MakeRequest(proto::RequestCode::kUpdateAndGetGroupForbidden, header), timeout,

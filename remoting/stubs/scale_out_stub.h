@@ -37,6 +37,8 @@ class ScaleOutStub final {
 
   // Omits the system's own groups. `timeout` applies to each of several requests.
   void GetGroupSettings(const Endpoint& to, Duration timeout, Completion<GroupSettingsTable> done);
+  // The groups that have a GroupStart. Apache's brokers return all groups, and none has one.
+  void GetGroupStarts(const Endpoint& to, Duration timeout, Completion<proto::SubscriptionGroupWrapper> done);
   void SetForbidden(const Endpoint& to, const proto::UpdateGroupForbiddenRequestHeader& header,
                     Duration timeout, Completion<Done> done);
   // Unlike AdminStub::SetRequestMode, does not require the topic to exist on an OrbitMQ broker.

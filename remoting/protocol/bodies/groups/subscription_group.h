@@ -58,6 +58,20 @@ struct SimpleSubscriptionData {
                  ORBITMQ_OPTIONAL(topic), ORBITMQ_OPTIONAL(version))
 };
 
+inline constexpr int32_t kGroupStartFormatLevel = 3;
+
+// OrbitMQ extension: where an operator's group starts in the queues in which it has no offset. Only brokers
+// receive it, and a request can set only `from_min`. Times are in milliseconds since the epoch.
+// Format: docs/internals/store-format/config-files.md "Group start".
+struct GroupStart {
+  std::optional<int64_t> created_at{};
+  std::optional<int64_t> first_read_at{};
+  bool from_min = false;
+  std::vector<std::string> topics{};  // Those that the group read first.
+  ORBITMQ_FIELDS(GroupStart, ORBITMQ_OPTIONAL(created_at), ORBITMQ_OPTIONAL(first_read_at),
+                 ORBITMQ_OPTIONAL(from_min), ORBITMQ_OPTIONAL(topics))
+};
+
 // The body of UPDATE_AND_CREATE_SUBSCRIPTIONGROUP (200) and the response to GET_SUBSCRIPTIONGROUP_CONFIG
 // (352). The defaults are Apache's.
 struct SubscriptionGroupConfig {
@@ -65,13 +79,14 @@ struct SubscriptionGroupConfig {
   int64_t broker_id = 0;
   bool consume_broadcast_enable = true;
   bool consume_enable = true;
-  bool consume_from_min_enable = true;
+  bool consume_from_min_enable = true;  // Has no effect, as in Apache; see GroupStart::from_min.
   bool consume_message_orderly = false;
   int32_t consume_timeout_minute = 15;
   std::string group_name{};
   GroupRetryPolicy group_retry_policy{};
   int32_t group_sys_flag = 0;
   bool notify_consumer_ids_changed_enable = true;
+  std::optional<GroupStart> orbitmq_start{};
   int32_t retry_max_times = 16;
   int32_t retry_queue_nums = 1;
   std::optional<std::vector<SimpleSubscriptionData>> subscription_data_set{};
@@ -81,9 +96,9 @@ struct SubscriptionGroupConfig {
                  ORBITMQ_OPTIONAL(consume_from_min_enable), ORBITMQ_OPTIONAL(consume_message_orderly),
                  ORBITMQ_OPTIONAL(consume_timeout_minute), ORBITMQ_OPTIONAL(group_name),
                  ORBITMQ_OPTIONAL(group_retry_policy), ORBITMQ_OPTIONAL(group_sys_flag),
-                 ORBITMQ_OPTIONAL(notify_consumer_ids_changed_enable), ORBITMQ_OPTIONAL(retry_max_times),
-                 ORBITMQ_OPTIONAL(retry_queue_nums), ORBITMQ_OPTIONAL(subscription_data_set),
-                 ORBITMQ_OPTIONAL(which_broker_when_consume_slowly))
+                 ORBITMQ_OPTIONAL(notify_consumer_ids_changed_enable), ORBITMQ_OPTIONAL(orbitmq_start),
+                 ORBITMQ_OPTIONAL(retry_max_times), ORBITMQ_OPTIONAL(retry_queue_nums),
+                 ORBITMQ_OPTIONAL(subscription_data_set), ORBITMQ_OPTIONAL(which_broker_when_consume_slowly))
 };
 
 // The file subscriptionGroup.json and the response to GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201).

@@ -15,6 +15,8 @@ namespace orbitmq::proto {
 
 // In request 300, limits the response to the clustering groups of applications.
 inline constexpr std::string_view kClusteringOnlyField = "orbitmqClusteringOnly";
+// In request 201, asks for only the groups that have a GroupStart, and includes it.
+inline constexpr std::string_view kGroupStartsField = "orbitmqGroupStarts";
 // In request 401, sets the mode even if the broker does not have the topic yet.
 inline constexpr std::string_view kBeforeTopicField = "orbitmqBeforeTopic";
 
