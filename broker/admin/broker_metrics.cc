@@ -444,7 +444,7 @@ void BrokerMetrics::AddLag(Exposition& scrape) {
          "Number of messages that the group has pulled but not committed, or popped but not acknowledged.",
          &Lag::in_flight);
   scrape.Family("rocketmq_consumer_deleted_unread_messages_total", Type::kCounter,
-                "Total number of messages that retention deleted before the group had committed them.");
+                "Total number of messages that were deleted before the group had committed them.");
   for (const auto& [key, count] : deps_.deleted_unread.Totals())
     scrape.Sample(Labels(LabelsOf(SplitKey(key))), count);
   scrape.Family("rocketmq_metrics_estimated_lag_latencies", Type::kGauge,

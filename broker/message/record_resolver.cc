@@ -70,6 +70,20 @@ bool IsInAnyQueue(std::string_view head, LogOffset at, store::MessageStore& stor
   });
 }
 
+// A delayed message outlives a purge that precedes its due time, and moving a timer needs its record. So it
+// is judged as if it had been stored at that time.
+MessageView AsOfDueTime(MessageView record, store::MessageStore& store) {
+  std::optional<int64_t> due_ms;
+  if (record.topic == names::kWheelTimerTopic) {
+    due_ms = ParseInt<int64_t>(FindProperty(record.properties, property::kTimerOutMs).value_or(""));
+  } else if (record.topic == names::kScheduleTopic) {
+    const auto units = store.ReadUnits({std::string(record.topic), record.queue_id}, record.queue_offset, 1);
+    if (!units.empty()) due_ms = units.front().tags_code;
+  }
+  if (due_ms) record.store_time = FromEpochMillis(*due_ms);
+  return record;
+}
+
 // The handler keeps copies of the fields while it waits for the bucket.
 bool HasOversizedFields(const proto::CommandView& command) {
   constexpr size_t kFieldBytesMax = 4096;
@@ -214,8 +228,9 @@ std::string_view WhyHidden(const MessageView& record, std::string_view topic, st
   const std::string_view destination =
       HoldsUndelivered(record.topic) ? FindProperty(record.properties, property::kRealTopic).value_or("")
                                      : "";
+  const MessageView when_due = AsOfDueTime(record, store);
   for (const std::string_view name : {record.topic, destination, topic}) {
-    if (store.EmptiedSince(name, record))
+    if (store.DeletedSince(name, record) || store.EmptiedSince(name, when_due))
       return "the topic was deleted or purged after the message was stored";
   }
   // The archive finds only messages that have not expired.
