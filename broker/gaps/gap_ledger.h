@@ -46,6 +46,11 @@ class GapLedger final {
   void CountPoppedToStart(const Reader& reader, int64_t from) {
     CountPopped(reader, {{from}, RangeOf(reader.queue).min}, Cause::kRetention);
   }
+  // The same for a message in flight that can no longer be read.
+  void CountUnreadable(const Reader& reader, QueueOffset at) {
+    CountPopped(reader, {at, at + 1},
+                at < RangeOf(reader.queue).min ? Cause::kRetention : Cause::kCorruption);
+  }
   // These two count the gaps of a read at `from`. The first counts nothing below `count_from`, and returns
   // all gaps for the response (proto::Gap).
   std::optional<std::string> CountPull(const Reader& reader, const store::QueueSlice& slice, QueueOffset from,
