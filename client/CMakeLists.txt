@@ -11,6 +11,7 @@ orbitmq_module(NAME client
     group/fetch_budget.cc
     group/filter_errors.cc
     group/group_member.cc
+    group/offset_directory.cc
     group/offset_file.cc
     group/process_queue.cc
     group/pull_size.cc

@@ -33,14 +33,14 @@ int main(int argc, char** argv) {
     options.model = orbitmq::MessageModel::kBroadcasting;
     options.subscriptions = {{"PriceChanges"}};
     // A cache that starts empty does not need earlier invalidations.
-    options.consume_from = orbitmq::ConsumeFrom::kLastOffset;
+    options.offset_file = orbitmq::kOffsetsInMemory;
     auto started = orbitmq::PushConsumer::Start(
         options,
         [member, &dropped](std::span<const orbitmq::ReceivedMessage> changes, orbitmq::ConsumeContext&) {
           const std::string article(changes.front().body());
           std::printf("member %d drops %s from its cache\n", member, article.c_str());
           dropped.release();
-          return orbitmq::ConsumeResult::kSuccess;  // Broadcasting mode never redelivers.
+          return orbitmq::ConsumeResult::kSuccess;
         });
     if (!started.ok()) {
       std::fprintf(stderr, "%s\n", started.status().ToString().c_str());

@@ -20,7 +20,8 @@ int main(int argc, char** argv) try {
   message.body = "the old timetable";
   producer.Send(message).value();
 
-  // A real service would use a persistent directory, for example under /var/lib.
+  // A real service would use a persistent directory, for example under /var/lib, or the default, which is
+  // under its home directory.
   const auto state = std::filesystem::temp_directory_path() / ("display-" + std::to_string(getpid()));
   orbitmq::PushConsumerOptions options;
   options.client = producer_options.client;

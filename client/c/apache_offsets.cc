@@ -7,9 +7,9 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <string_view>
 
+#include "client/group/offset_directory.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
 
@@ -79,16 +79,10 @@ Status CorruptOffsets(const std::string& path) {
 
 // Returns the lowest offset of each queue in the numbered files, whose consumers may be running.
 Result<proto::ResetOffsetBody> LowestOffsets(FileSystem& files, const std::string& directory) {
-  const auto entries = files.List(directory);
-  if (!entries.ok()) return entries.status();
-  std::set<std::string> paths;
-  for (const DirEntry& entry : *entries) {
-    // Any suffix counts, because the file itself is briefly absent during a write.
-    if (entry.name.starts_with("offsets-"))
-      paths.insert(StrCat(directory, "/", entry.name.substr(0, entry.name.find('.')), ".json"));
-  }
+  const auto paths = ListOffsetFiles(files, directory);
+  if (!paths.ok()) return paths.status();
   proto::ResetOffsetBody lowest;
-  for (const std::string& path : paths) {
+  for (const std::string& path : *paths) {
     const auto text = ReadFileOrBackup(files, path, kArchiveBytesMax);
     if (text.status().code() == StatusCode::kNotFound) continue;
     if (!text.ok()) return text.status();
@@ -100,6 +94,20 @@ Result<proto::ResetOffsetBody> LowestOffsets(FileSystem& files, const std::strin
     }
   }
   return lowest;
+}
+
+// Returns the offsets in the Java client's format, or an empty string if the directory has none.
+Result<std::string> ReadOffsets(FileSystem& files, const std::string& directory) {
+  if (!files.Exists(directory)) return std::string();
+  const auto lowest = LowestOffsets(files, directory);
+  if (!lowest.ok()) return lowest.status();
+  if (!lowest->offset_table.empty()) return proto::EncodeBody(*lowest);
+  const std::string source = directory + "/offsets.Json";
+  if (!files.Exists(source)) return std::string();
+  const auto archive = ReadWholeFile(files, source, kArchiveBytesMax);
+  if (!archive.ok()) return archive.status();
+  if (const auto table = ToOffsetTable(*archive)) return *table;
+  return CorruptOffsets(source);
 }
 
 // Returns nullopt after a temporary failure.
@@ -142,22 +150,14 @@ Result<std::string> FindOffsetDirectory(FileSystem& files, const std::string& ro
   return directory_for("");
 }
 
-Status SeedOffsetFile(FileSystem& files, const std::string& offset_file) {
-  const std::string directory = DirectoryOf(offset_file);
-  if (!files.Exists(directory)) return {};
-  const auto lock = files.Lock(offset_file + ".lock");
+Status ImportOffsets(FileSystem& files, const OffsetImport& directories) {
+  const auto lock = LockOffsetDirectory(files, directories.to);
   if (!lock.ok()) return lock.status();
-  if (files.Exists(offset_file) || files.Exists(offset_file + ".bak")) return {};
-  const auto lowest = LowestOffsets(files, directory);
-  if (!lowest.ok()) return lowest.status();
-  if (!lowest->offset_table.empty())
-    return WriteFileAtomically(files, offset_file, proto::EncodeBody(*lowest));
-  const std::string source = directory + "/offsets.Json";
-  if (!files.Exists(source)) return {};
-  const auto archive = ReadWholeFile(files, source, kArchiveBytesMax);
-  if (!archive.ok()) return archive.status();
-  if (const auto table = ToOffsetTable(*archive)) return WriteFileAtomically(files, offset_file, *table);
-  return CorruptOffsets(source);
+  const auto offsets = ReadOffsets(files, directories.from);
+  if (!offsets.ok()) return offsets.status();
+  const std::string initial = StrCat(directories.to, "/", kInitialOffsetsName);
+  if (offsets->empty()) return files.Exists(initial) ? files.Remove(initial) : Status();
+  return files.Exists(initial) ? Status() : WriteFileAtomically(files, initial, *offsets);
 }
 
 }  // namespace orbitmq::client::c

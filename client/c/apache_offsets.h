@@ -18,11 +18,14 @@ namespace orbitmq::client::c {
 Result<std::string> FindOffsetDirectory(FileSystem& files, const std::string& root,
                                         std::string_view consumer);
 
-// Creates `offset_file` (see PushConsumerOptions), unless it exists, from the other files in its directory:
-// with the lowest offset of each queue in the numbered files or, if they have none, from Apache's file. That
-// file stays, for a rollback.
-//
-// Returns kCorrupt if a source is corrupt, and kAlreadyExists if another consumer holds `offset_file`.
-Status SeedOffsetFile(FileSystem& files, const std::string& offset_file);
+struct OffsetImport {
+  std::string from;  // See FindOffsetDirectory.
+  std::string to;    // See MakeOffsetDirectory.
+};
+
+// Makes new consumers in `to` start at the offsets in `from`, for as long as there are any: the lowest of
+// each queue in the numbered files that OrbitMQ 0.2 kept there or, if they have none, those in Apache's file.
+// The sources stay, for a rollback. Returns kCorrupt if one of them is corrupt.
+Status ImportOffsets(FileSystem& files, const OffsetImport& directories);
 
 }  // namespace orbitmq::client::c

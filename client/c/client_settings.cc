@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/c/client_settings.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
-#include <vector>
-
-#include <pwd.h>
 
 #include "client/c/boundary.h"
+#include "client/group/offset_directory.h"
 #include "client/runtime/name_space.h"
 #include "common/base/strings.h"
 #include "common/config/config.h"
@@ -106,16 +102,6 @@ Status CheckUnambiguous(std::string_view name_space, const std::string& name) {
       StrCat("'", Printable(name), "' contains the namespace, so rocketmq-client-cpp would not prefix it; ",
              "to keep that name, set no namespace and write all names in full; otherwise write '",
              Printable(qualified), "'")};
-}
-
-Result<std::string> PathInHome(std::string_view relative) {
-  if (const std::string home = EnvironmentVariable("HOME"); !home.empty()) return StrCat(home, "/", relative);
-  passwd entry{};
-  passwd* found = nullptr;
-  std::vector<char> buffer(size_t{16} << 10);
-  getpwuid_r(getuid(), &entry, buffer.data(), buffer.size(), &found);
-  if (found != nullptr) return StrCat(found->pw_dir, "/", relative);
-  return Status(StatusCode::kNotFound, StrCat("there is no home directory for ~/", relative, "; set HOME"));
 }
 
 Status ClientSettings::SetTrace(CTraceModel model) {

@@ -42,7 +42,4 @@ struct ClientSettings {
 // its NameSpaceUtil::hasNameSpace accepts the namespace anywhere in a name.
 Status CheckUnambiguous(std::string_view name_space, const std::string& name);
 
-// Returns `relative` under the user's home directory.
-Result<std::string> PathInHome(std::string_view relative);
-
 }  // namespace orbitmq::client::c

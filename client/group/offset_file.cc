@@ -1,18 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/group/offset_file.h"
 
+#include <algorithm>
+#include <set>
 #include <string_view>
 #include <utility>
 
+#include "client/group/offset_directory.h"
 #include "client/runtime/client_log.h"
 #include "common/base/strings.h"
 #include "common/env/file_with_backup.h"
+#include "common/env/platform.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
 
 namespace orbitmq::client {
 namespace {
 
 constexpr uint64_t kOffsetFileBytesMax = uint64_t{64} << 20;
+// An unused file that is this much older than another unused one no longer holds a starting consumer back.
+// Otherwise an instance that is gone for good would make the others repeat its backlog at every start.
+constexpr std::chrono::hours kAbandonedAfter{24};
 
 Result<WallTime> ModificationTimeOf(FileSystem& files, const std::string& path) {
   const auto entries = files.List(DirectoryOf(path));
@@ -31,14 +38,118 @@ OffsetFile::OffsetFile(ClientRuntime& runtime, std::string path)
 
 Result<std::shared_ptr<OffsetFile>> OffsetFile::Open(ClientRuntime& runtime, const ClientOptions& client,
                                                      const std::string& path) {
-  if (path.empty()) return std::shared_ptr<OffsetFile>();
   auto file = std::make_shared<OffsetFile>(runtime, path);
   ClientLog log(client, runtime.env().clock(), runtime.env().log());
   if (const Status loaded = file->Load(log); !loaded.ok()) return loaded.Annotate("offset_file");
-  auto writer = runtime.env().TryNewExecutor({"orbitmq-file", ExecutorKind::kMayBlock});
-  if (!writer.ok()) return writer.status();
-  file->writer_ = *std::move(writer);
+  if (Status started = file->StartWriter(); !started.ok()) return started;
   return file;
+}
+
+Result<std::shared_ptr<OffsetFile>> OffsetFile::OpenDefault(ClientRuntime& runtime,
+                                                            const ClientOptions& client,
+                                                            const std::string& group) {
+  FileSystem& files = runtime.env().files();
+  ClientLog log(client, runtime.env().clock(), runtime.env().log());
+  const auto directory = MakeOffsetDirectory(files, {client, group, ExecutableName()});
+  if (directory.status().code() == StatusCode::kInvalidArgument) return directory.status();
+  if (!directory.ok()) {
+    log.Error(
+        "cannot store offsets in the home directory, so a restart will skip the messages sent in the "
+        "meantime; set offset_file or HOME",
+        {{"group", group}, {"reason", directory.status().ToString()}});
+    return std::shared_ptr<OffsetFile>();
+  }
+  const auto lock = LockOffsetDirectory(files, *directory);
+  auto file = lock.ok() ? LoadUnused(runtime, log, *directory) : lock.status();
+  if (file.ok() && *file == nullptr) file = CreateNumbered(runtime, log, *directory);
+  if (!file.ok()) return file.status().Annotate("the default offset_file");
+  if (Status started = (*file)->StartWriter(); !started.ok()) return started;
+  log.Info("opened the offset file", {{"group", group}, {"path", (*file)->path_}});
+  return file;
+}
+
+// Nothing tells which of several stopped consumers this one is, or which will start next. So it takes the
+// newest file, and all unused files continue from the lowest offsets.
+Result<std::shared_ptr<OffsetFile>> OffsetFile::LoadUnused(ClientRuntime& runtime, Logger& log,
+                                                           const std::string& directory) {
+  FileSystem& files = runtime.env().files();
+  const auto paths = ListOffsetFiles(files, directory);
+  if (!paths.ok()) return paths.status();
+  std::vector<std::shared_ptr<OffsetFile>> unused;
+  for (const std::string& path : *paths) {
+    auto file = std::make_shared<OffsetFile>(runtime, path);
+    const Status loaded = file->Load(log);
+    if (loaded.code() == StatusCode::kAlreadyExists) continue;
+    if (!loaded.ok()) return loaded;
+    unused.push_back(std::move(file));
+  }
+  if (unused.empty()) return std::shared_ptr<OffsetFile>();
+  const auto written = [](const auto& file) { return file->last_modified_.value_or(WallTime()); };
+  const std::shared_ptr<OffsetFile> own = *std::ranges::max_element(unused, {}, written);
+  const WallTime abandoned_before = written(own) - kAbandonedAfter;
+  for (const std::shared_ptr<OffsetFile>& other : unused) {
+    if (other == own) continue;
+    if (written(other) < abandoned_before) {
+      log.Warn("ignoring the old offsets of another instance; delete its files, or name each instance",
+               {{"path", other->path_}});
+      continue;
+    }
+    own->RewindTo(*other);
+    other->RewindTo(*own);
+    if (!other->changed_) continue;
+    if (Status saved = WriteFileAtomically(files, other->path_, other->Text()); !saved.ok()) return saved;
+  }
+  return own;
+}
+
+Result<std::shared_ptr<OffsetFile>> OffsetFile::CreateNumbered(ClientRuntime& runtime, Logger& log,
+                                                               const std::string& directory) {
+  FileSystem& files = runtime.env().files();
+  const auto initial = ReadWholeFile(files, StrCat(directory, "/", kInitialOffsetsName), kOffsetFileBytesMax);
+  if (!initial.ok() && initial.status().code() != StatusCode::kNotFound) return initial.status();
+  for (int number = 1;; ++number) {
+    const std::string path = NumberedOffsetFile(directory, number);
+    const Status unused = files.Lock(path + ".lock").status();
+    if (unused.code() == StatusCode::kAlreadyExists) continue;
+    if (!unused.ok()) return unused;
+    // Its consumer has stopped since LoadUnused, and may come back.
+    if (files.Exists(path) || files.Exists(path + ".bak")) continue;
+    auto file = std::make_shared<OffsetFile>(runtime, path);
+    Status created = initial.ok() ? WriteFileAtomically(files, path, *initial) : Status();
+    if (created.ok()) created = file->Load(log);
+    if (!created.ok()) return created;
+    if (number == 1 && HasOtherOffsetDirectories(files, directory)) {
+      log.Warn("the group has stored offsets only for other programs, instance names or NameServers",
+               {{"created", path}});
+    }
+    return file;
+  }
+}
+
+void OffsetFile::RewindTo(const OffsetFile& other) {
+  std::set<std::string> common_topics;
+  for (const auto& [queue, offset] : other.offsets_) {
+    if (offsets_.contains(queue)) common_topics.insert(queue.topic);
+  }
+  std::map<MessageQueue, int64_t> lowest = offsets_;
+  lowest.insert(other.offsets_.begin(), other.offsets_.end());
+  for (auto& [queue, offset] : lowest) {
+    if (offsets_.contains(queue) && other.offsets_.contains(queue)) {
+      offset = std::min(offset, other.offsets_.at(queue));
+    } else if (common_topics.contains(queue.topic)) {
+      offset = 0;  // The queue was added after one of the two consumers had stopped.
+    }
+  }
+  changed_ = changed_ || lowest != offsets_;
+  offsets_ = std::move(lowest);
+  last_modified_ = std::min(last_modified_, other.last_modified_);
+}
+
+Status OffsetFile::StartWriter() {
+  auto writer = env_.TryNewExecutor({"orbitmq-file", ExecutorKind::kMayBlock});
+  if (!writer.ok()) return writer.status();
+  writer_ = *std::move(writer);
+  return {};
 }
 
 Status OffsetFile::Load(Logger& log) {

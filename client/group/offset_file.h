@@ -13,6 +13,7 @@
 #include "common/env/env.h"
 #include "orbitmq/client_options.h"
 #include "orbitmq/message_queue.h"
+#include "orbitmq/subscription.h"
 
 namespace orbitmq::client {
 
@@ -26,9 +27,21 @@ namespace orbitmq::client {
 //   3. Only one consumer has the file open.
 class OffsetFile final : public std::enable_shared_from_this<OffsetFile> {
  public:
-  // Locks and reads the file, or creates it. Fails if it is not writable. Returns null if `path` is empty.
+  // Opens the file that the options of a push or pull consumer select. Returns null if the consumer has none.
+  template <class Options>
+  static Result<std::shared_ptr<OffsetFile>> OpenFor(ClientRuntime& runtime, const Options& options) {
+    if (options.model != MessageModel::kBroadcasting || options.offset_file == kOffsetsInMemory)
+      return std::shared_ptr<OffsetFile>();
+    if (options.offset_file.empty()) return OpenDefault(runtime, options.client, options.group);
+    return Open(runtime, options.client, options.offset_file);
+  }
+  // Locks and reads the file, or creates it. Fails if it is not writable.
   static Result<std::shared_ptr<OffsetFile>> Open(ClientRuntime& runtime, const ClientOptions& client,
                                                   const std::string& path);
+  // Opens an unused file in the directory of MakeOffsetDirectory, or a new one. Logs an error and returns
+  // null if that directory cannot be created.
+  static Result<std::shared_ptr<OffsetFile>> OpenDefault(ClientRuntime& runtime, const ClientOptions& client,
+                                                         const std::string& group);
   OffsetFile(ClientRuntime& runtime, std::string path);
 
   const std::map<MessageQueue, int64_t>& offsets() const { return offsets_; }
@@ -42,7 +55,15 @@ class OffsetFile final : public std::enable_shared_from_this<OffsetFile> {
   Status Close();
 
  private:
+  // These two require the lock of the directory. The first returns null if all files are in use.
+  static Result<std::shared_ptr<OffsetFile>> LoadUnused(ClientRuntime& runtime, Logger& log,
+                                                        const std::string& directory);
+  static Result<std::shared_ptr<OffsetFile>> CreateNumbered(ClientRuntime& runtime, Logger& log,
+                                                            const std::string& directory);
   Status Load(Logger& log);
+  // Moves the offsets back, so that they skip nothing that `other` has yet to consume.
+  void RewindTo(const OffsetFile& other);
+  Status StartWriter();
   std::string Text() const;
   void Write();
   void OnWritten(const Status& outcome);

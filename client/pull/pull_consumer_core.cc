@@ -97,7 +97,7 @@ Result<std::shared_ptr<PullConsumerCore>> PullConsumerCore::Start(
   if (Status valid = CheckConsumerOptions(options); !valid.ok()) return valid;
   auto subscriptions = ParseSubscriptions(options.subscriptions);
   if (!subscriptions.ok()) return subscriptions.status();
-  auto offset_file = OffsetFile::Open(*runtime, options.client, options.offset_file);
+  auto offset_file = OffsetFile::OpenFor(*runtime, options);
   if (!offset_file.ok()) return offset_file.status();
   auto joined = runtime->Join(options.client, {MemberKind::kConsumer, options.group});
   if (!joined.ok()) return joined.status();

@@ -7,6 +7,7 @@
 
 #include "client/message/received_rep.h"
 #include "client/producer/send_errors.h"
+#include "client/push/send_backs.h"
 #include "common/base/injected_bug.h"
 #include "common/message/sys_flag.h"
 
@@ -258,12 +259,8 @@ void OrderedDelivery::Pause(QueueState& state, Duration time) {
 
 void OrderedDelivery::DeadLetter(QueueState& state, size_t count) {
   const QueuePtr queue = state.queue;
-  for (; count > 0 && !uses_locks(); --count) {
-    const int64_t offset = queue->window().entries().front().offset;
-    member_.log().Warn("dropping a broadcast message that was not consumed",
-                       {{"queue", QueueToString(queue->queue())}, {"offset", offset}});
-    queue->Finish(offset);
-  }
+  for (; count > 0 && !uses_locks(); --count)
+    DropBroadcastMessage(member_, *queue, queue->window().entries().front().message);
   if (count == 0) return;
   const auto master = instance_.routes().Master(queue->queue().broker_name);
   if (!master) return Pause(state, options_.ordered_pause);

@@ -101,7 +101,7 @@ Result<std::shared_ptr<PushConsumerCore>> PushConsumerCore::Start(
     const auto thread = runtime->env().TryNewExecutor({"orbitmq-use", ExecutorKind::kMayBlock});
     if (!thread.ok()) return thread.status();
   }
-  auto offset_file = OffsetFile::Open(*runtime, options.client, options.offset_file);
+  auto offset_file = OffsetFile::OpenFor(*runtime, options);
   if (!offset_file.ok()) return offset_file.status();
   auto instance = runtime->Join(options.client, {MemberKind::kConsumer, options.group});
   if (!instance.ok()) return instance.status();

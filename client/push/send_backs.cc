@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/push/send_backs.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "client/message/received_rep.h"
 #include "client/producer/send_errors.h"
@@ -19,7 +21,27 @@ constexpr Duration kSendBackTimeout = std::chrono::seconds(5);
 constexpr Duration kRetryPublishTimeout = std::chrono::seconds(3);
 constexpr Duration kLocalRetryDelay = std::chrono::seconds(5);
 
+// The 16 retries of a broadcast message take 135 s, during which it may stall its queue (queue_span_max).
+Duration BroadcastRetryDelay(int32_t reconsume_times) {
+  return std::chrono::seconds(std::min(1 << std::clamp(reconsume_times, 0, 4), 10));
+}
+
 }  // namespace
+
+void DropBroadcastMessage(GroupMember& member, ConsumerQueue& queue, ReceivedMessage message) {
+  const int64_t offset = message.queue_offset();
+  member.log().Error("dropping a broadcast message after its last attempt",
+                     {{"group", member.options().group},
+                      {"queue", QueueToString(queue.queue())},
+                      {"offset", offset},
+                      {"message", message.message_id()}});
+  std::vector<ReceivedMessage> dropped{std::move(message)};
+  StripNamespace(member.name_space(), dropped);
+  member.OnEvent({.type = EventType::kMessageDropped,
+                  .queues = {member.name_space().Strip(queue.queue())},
+                  .message = std::move(dropped.front())});
+  queue.Finish(offset);
+}
 
 void SendBacks::Open() {
   SenderSettings settings;
@@ -32,9 +54,10 @@ void SendBacks::SendBack(const QueuePtr& queue, const ReceivedMessage& message, 
   // The message may already have been sent back because its listener timed out.
   if (entry == nullptr || entry->sending_back) return;
   if (deps_.member.options().model == MessageModel::kBroadcasting) {
-    log().Warn("dropping a broadcast message that was not consumed",
-               {{"queue", QueueToString(queue->queue())}, {"offset", message.queue_offset()}});
-    return queue->Finish(message.queue_offset());
+    if (delay_level < 0 || message.reconsume_times() >= deps_.reconsume_times_max)
+      return DropBroadcastMessage(deps_.member, *queue, message);
+    entry->sending_back = true;
+    return RetryLocally(queue, message.queue_offset(), BroadcastRetryDelay(message.reconsume_times()));
   }
   entry->sending_back = true;
   ++in_flight_;
@@ -98,7 +121,7 @@ void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage
                                            {{"queue", QueueToString(queue->queue())},
                                             {"offset", offset},
                                             {"reason", result.status().ToString()}});
-                          self->RetryLocally(queue, offset);
+                          self->RetryLocally(queue, offset, kLocalRetryDelay);
                         }
                         self->FinishSendBack();
                       });
@@ -110,8 +133,8 @@ void SendBacks::RepeatLater(const QueuePtr& queue, int64_t offset, int32_t delay
   });
 }
 
-void SendBacks::RetryLocally(const QueuePtr& queue, int64_t offset) {
-  ResumeAfter(kLocalRetryDelay, queue, offset, [this, queue](ProcessQueue::Entry& entry) {
+void SendBacks::RetryLocally(const QueuePtr& queue, int64_t offset, Duration delay) {
+  ResumeAfter(delay, queue, offset, [this, queue](ProcessQueue::Entry& entry) {
     entry.message = WithReconsumeTimes(entry.message, entry.message.reconsume_times() + 1);
     deps_.redeliver(queue, entry.message);
   });

@@ -11,6 +11,10 @@
 
 namespace orbitmq::client {
 
+// Gives up on a message that a broadcasting consumer has failed to process, and tells the application.
+// `message` is a copy, because the window releases its own.
+void DropBroadcastMessage(GroupMember& member, ConsumerQueue& queue, ReceivedMessage message);
+
 // Sends back messages that the listener did not consume, for later redelivery. Tries the message's broker
 // first, then the group's retry topic on any broker, and finally retries locally. A send-back that exceeds
 // the user's quota is repeated instead, which costs no delivery attempt.
@@ -35,14 +39,14 @@ class SendBacks final {
   bool open() const { return retry_sender_ != nullptr; }
   void Close() { retry_sender_.reset(); }
 
-  // Does nothing if the message is already being sent back. A broadcasting consumer drops the message.
+  // Does nothing if the message is already being sent back. A broadcasting consumer retries locally.
   void SendBack(const QueuePtr& queue, const ReceivedMessage& message, int32_t delay_level);
   bool idle() const { return in_flight_ == 0; }
 
  private:
   void PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage& message, int32_t delay_level);
   void RepeatLater(const QueuePtr& queue, int64_t offset, int32_t delay_level);
-  void RetryLocally(const QueuePtr& queue, int64_t offset);
+  void RetryLocally(const QueuePtr& queue, int64_t offset, Duration delay);
   // After `delay`, ends the send-back and calls `then`, unless the consumer no longer has the message.
   void ResumeAfter(Duration delay, const QueuePtr& queue, int64_t offset,
                    std::function<void(ProcessQueue::Entry&)> then);

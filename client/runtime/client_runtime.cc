@@ -1,21 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/runtime/client_runtime.h"
 
-#include <cstdlib>
-
 #include "client/runtime/client_instance.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
-namespace {
-
-std::string NamesrvAddresses(const ClientOptions& options) {
-  if (!options.namesrv_addr.empty()) return options.namesrv_addr;
-  const char* variable = std::getenv("NAMESRV_ADDR");
-  return variable == nullptr ? "" : variable;
-}
-
-}  // namespace
 
 ClientRuntime::ClientRuntime(Env& env, Executor& loop)
     : env_(env),

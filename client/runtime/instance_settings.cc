@@ -2,6 +2,7 @@
 #include "client/runtime/instance_settings.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "client/runtime/client_credentials.h"
@@ -57,6 +58,24 @@ bool IsConsumerRequest(int32_t code) {
 
 }  // namespace
 
+std::string NamesrvAddresses(const ClientOptions& options) {
+  if (!options.namesrv_addr.empty()) return options.namesrv_addr;
+  const char* variable = std::getenv("NAMESRV_ADDR");
+  return variable == nullptr ? "" : variable;
+}
+
+Result<std::vector<Endpoint>> ParseNamesrvAddresses(const std::string& addresses) {
+  if (addresses.empty()) {
+    return Status(
+        StatusCode::kInvalidArgument,
+        "no NameServer address: set ClientOptions::namesrv_addr (\"host:port;host:port\") or the environment "
+        "variable NAMESRV_ADDR");
+  }
+  auto endpoints = ParseEndpoints(addresses);
+  if (!endpoints.ok()) return endpoints.status().Annotate("ClientOptions::namesrv_addr");
+  return endpoints;
+}
+
 net::RpcClientOptions InstanceSettings::RpcOptions(Logger& log) const {
   return {.tls = tls,
           .sign = options.sign_route_queries ? sign : net::ExceptPublicQueries(sign),
@@ -72,14 +91,8 @@ net::RpcClientOptions InstanceSettings::RpcOptions(Logger& log) const {
 }
 
 Status InstanceSettings::Prepare() {
-  if (namesrv_addr.empty()) {
-    return {
-        StatusCode::kInvalidArgument,
-        "no NameServer address: set ClientOptions::namesrv_addr (\"host:port;host:port\") or the environment "
-        "variable NAMESRV_ADDR"};
-  }
-  auto endpoints = ParseEndpoints(namesrv_addr);
-  if (!endpoints.ok()) return endpoints.status().Annotate("ClientOptions::namesrv_addr");
+  auto endpoints = ParseNamesrvAddresses(namesrv_addr);
+  if (!endpoints.ok()) return endpoints.status();
   namesrvs = *std::move(endpoints);
   constexpr int64_t kMillisMax = kTimeoutMax.count();
   const Status times = CheckRanges(

@@ -11,6 +11,10 @@
 
 namespace orbitmq::client {
 
+// Returns ClientOptions::namesrv_addr, or else the environment variable.
+std::string NamesrvAddresses(const ClientOptions& options);
+Result<std::vector<Endpoint>> ParseNamesrvAddresses(const std::string& addresses);
+
 // The settings of a ClientInstance. Prepare() validates them and creates the parts that can fail.
 struct InstanceSettings {
   ClientOptions options;

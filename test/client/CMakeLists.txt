@@ -29,6 +29,7 @@ orbitmq_test(NAME client_threads_test
   SRCS
     fake_broker.cc
     threads_test.cc
+    group/offset_directory_test.cc
     producer/back_pressure_test.cc
     producer/transaction_threads_test.cc
     pull/pull_threads_test.cc
@@ -54,6 +55,7 @@ orbitmq_test(NAME served_client_test
     producer/accumulator_test.cc
     producer/exactly_once_test.cc
     producer/request_test.cc
+    push/broadcast_test.cc
     push/handover_test.cc
     push/ordered_test.cc
     push/queue_turns_test.cc

@@ -33,7 +33,10 @@ int main(int argc, char** argv) {
   orbitmq::PushConsumerOptions options;
   options.client.namesrv_addr = argv[1];
   options.group = argv[3];
-  if (options.group == "everybody") options.model = orbitmq::MessageModel::kBroadcasting;
+  if (options.group == "everybody") {
+    options.model = orbitmq::MessageModel::kBroadcasting;
+    options.offset_file = orbitmq::kOffsetsInMemory;
+  }
   options.subscriptions = {{argv[2], argc == 5 ? argv[4] : "*"}};
   options.consume_from = orbitmq::ConsumeFrom::kFirstOffset;
   const auto consumer = orbitmq::PushConsumer::Start(

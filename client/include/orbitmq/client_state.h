@@ -11,6 +11,7 @@
 
 #include "orbitmq/function.h"
 #include "orbitmq/message_queue.h"
+#include "orbitmq/received_message.h"
 #include "orbitmq/status.h"
 
 namespace orbitmq {
@@ -28,6 +29,8 @@ enum class EventType : uint8_t {
   // Another member of an exclusive group has subscribed to ClientEvent::lite_topic, which has ended this
   // consumer's subscription.
   kLiteTopicRevoked,
+  // A broadcasting consumer has dropped ClientEvent::message, for which its listener failed every time.
+  kMessageDropped,
 };
 
 // A change of a client's queue assignment or connections. See ClientOptions::on_event.
@@ -43,6 +46,8 @@ struct ClientEvent {
   Status error{};
   // For kLiteTopicRevoked, the name of the lite topic.
   std::string lite_topic{};
+  // For kMessageDropped, the message. `queues` has its queue.
+  std::optional<ReceivedMessage> message{};
 };
 
 // Receives a client's events in the order in which they occurred. Events are notifications: the client does

@@ -36,11 +36,11 @@ struct ConsumeContext {
   // The queue from which all messages of this call were read.
   const MessageQueue& queue;
 
-  // Delay before failed messages are redelivered. An ordered consumer ignores all values except -1.
+  // Delay before failed messages are redelivered. Ordered and broadcasting consumers use only -1.
   //
-  // - 0: the broker chooses the delay from the number of attempts (10 s, 30 s, 1 min, ...).
+  // - 0: the broker chooses the delay from the group's retry policy (by default 10 s, 30 s, 1 min, ...).
   // - 1 to 18: use this delay level.
-  // - -1: do not retry; move the messages straight to the dead-letter queue.
+  // - -1: do not retry; move the messages straight to the dead-letter queue, or drop broadcast messages.
   int32_t delay_level = 0;
 
   // Number of leading messages that were processed; the rest are sent back. A value larger than the batch

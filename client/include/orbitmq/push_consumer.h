@@ -40,7 +40,12 @@ struct PushConsumerOptions {
   MessageModel model = MessageModel::kClustering;
 
   // File in which this member stores its offsets, so that it can resume after a restart or crash. Only for
-  // MessageModel::kBroadcasting. If empty, offsets are kept in memory only.
+  // MessageModel::kBroadcasting. With kOffsetsInMemory, there is no file.
+  //
+  // If empty, the file is under `~/.rocketmq_offsets/orbitmq`, in a directory for this group, program name,
+  // ClientOptions::instance_name and cluster. Consumers that agree in all of these get a file each, and after
+  // a restart may repeat messages. If the directory cannot be created, the consumer logs an error and keeps
+  // its offsets in memory.
   //
   // The file uses the format of Java's `offsets.json` and is replaced every
   // ClientOptions::offset_persist_interval and at shutdown. The consumer creates the directory, and companion
@@ -100,7 +105,11 @@ struct PushConsumerOptions {
   int32_t queue_span_max = 2000;
 
   // Maximum number of redeliveries of a failed message before it moves to the dead-letter queue,
-  // `%DLQ%<group>`. -1 means 16, or unlimited if `ordered` is set.
+  // `%DLQ%<group>`. With -1 or 16, the group's `retryMaxTimes` applies, which is 16 by default. If `ordered`
+  // is set, the group's setting does not apply, and -1 means unlimited.
+  //
+  // A broadcasting consumer also ignores the group's setting. Unless it is ordered, it retries after 1, 2, 4,
+  // 8 and then every 10 s. After the last retry, it drops the message and reports EventType::kMessageDropped.
   int32_t reconsume_times_max = -1;
 
   // If a listener call takes longer than this, the consumer sends its messages back, so that a stuck call

@@ -12,10 +12,14 @@ enum class MessageModel : uint8_t {
   // Members share the queues, so each message goes to one member. The broker stores the offsets.
   kClustering,
 
-  // Every member receives every message, and failed messages are not retried. Each member tracks its own
-  // offsets; without PushConsumerOptions::offset_file, it starts from `consume_from` again after a restart.
+  // Every member receives every message, stores its own offsets (see PushConsumerOptions::offset_file), and
+  // retries a failed message itself.
   kBroadcasting,
 };
+
+// The `offset_file` of a broadcasting consumer that stores no offsets, and so starts from `consume_from`
+// every time.
+inline constexpr const char* kOffsetsInMemory = ":memory:";
 
 // Where a group starts in a queue for which it has no committed offset.
 // PushConsumerOptions::untrimmed_queues_from_first can override kLastOffset.

@@ -21,7 +21,7 @@ class ApacheOffsetsTest : public ::testing::Test {
 
   Status Import(const std::string& archive) {
     EXPECT_TRUE(WriteFileAtomically(*files_, directory_.path() + "/offsets.Json", archive).ok());
-    return SeedOffsetFile(*files_, target_);
+    return ImportOffsets(*files_, {.from = directory_.path(), .to = own_.path()});
   }
 
   std::map<MessageQueue, int64_t> Imported() {
@@ -31,8 +31,9 @@ class ApacheOffsetsTest : public ::testing::Test {
   }
 
   const TempDirectory directory_;
+  const TempDirectory own_;
   const std::unique_ptr<FileSystem> files_ = NewPosixFileSystem();
-  const std::string target_ = directory_.path() + "/offsets-1.json";
+  const std::string target_ = own_.path() + "/initial.json";
 };
 
 TEST_F(ApacheOffsetsTest, Import_TwoQueues_KeepsTheirOffsets) {
@@ -41,12 +42,12 @@ TEST_F(ApacheOffsetsTest, Import_TwoQueues_KeepsTheirOffsets) {
             (std::map<MessageQueue, int64_t>{{{"T", "b", 0}, 5'000'000'000}, {{"T", "b", 1}, 7}}));
 }
 
-TEST_F(ApacheOffsetsTest, Import_OffsetFileOrItsBackupExists_ChangesNothing) {
+TEST_F(ApacheOffsetsTest, Import_Again_KeepsTheFirstCopyUntilTheSourceIsDeleted) {
   ASSERT_TRUE(Import("22 serialization::archive 12 0 0 0 0\n").ok());
   ASSERT_TRUE(Import(Archive()).ok());
   EXPECT_TRUE(Imported().empty());
-  ASSERT_TRUE(files_->Rename(target_, target_ + ".bak").ok());
-  ASSERT_TRUE(Import(Archive()).ok());
+  ASSERT_TRUE(files_->Remove(directory_.path() + "/offsets.Json").ok());
+  ASSERT_TRUE(ImportOffsets(*files_, {.from = directory_.path(), .to = own_.path()}).ok());
   EXPECT_FALSE(files_->Exists(target_));
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Ordered and broadcasting consumers against the real broker, in virtual time.
+// Ordered consumers against the real broker, in virtual time.
 #include <functional>
 #include <set>
 #include <stdexcept>
@@ -9,89 +9,15 @@
 #include <gtest/gtest.h>
 
 #include "client/group/consumer_options.h"
-#include "client/group/offset_file.h"
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/headers/headers.h"
-#include "test/sim/order_cluster.h"
+#include "test/client/push/ordered_fixture.h"
 
 namespace orbitmq::sim {
 namespace {
-
-using proto::RequestCode;
-using std::chrono::seconds;
-using Calls = std::vector<std::string>;
-using Messages = std::span<const ReceivedMessage>;
-
-// The topic has one queue. With two members, it is assigned to "a".
-class OrderedTest : public testing::Test {
- protected:
-  void TearDown() override { EXPECT_EQ(cluster_.world().history.findings.texts(), Calls()); }
-
-  // Each listener call is recorded as the member's name and the offsets, with one ' per earlier attempt.
-  ConsumerNode& Member(const std::string& name) {
-    return cluster_.AddMember(options_, [this, name](Messages messages, ConsumeContext& context) {
-      std::string call = name;
-      for (const ReceivedMessage& message : messages) {
-        StrAppend(call, message.queue_offset(),
-                  std::string(static_cast<size_t>(message.reconsume_times()), '\''));
-      }
-      calls_.push_back(call);
-      return succeeds_(call, context) ? ConsumeResult::kSuccess : ConsumeResult::kReconsumeLater;
-    });
-  }
-  ConsumerNode& Started(const std::string& name) {
-    ConsumerNode& member = Member(name);
-    member.Start();
-    return member;
-  }
-  void Send(int count) {
-    for (int i = 0; i < count; ++i) cluster_.Send(0);
-  }
-  Calls CallsWithin(int second_count) {
-    cluster_.RunFor(seconds(second_count));
-    return std::exchange(calls_, {});
-  }
-  void Fails(std::set<std::string> calls) {
-    succeeds_ = [failing = std::move(calls)](const std::string& call, ConsumeContext&) {
-      return !failing.contains(call);
-    };
-  }
-  void During(std::string which, std::function<void(ConsumeContext&)> act) {
-    succeeds_ = [which, act](const std::string& call, ConsumeContext& context) {
-      if (call == which) act(context);
-      return true;
-    };
-  }
-  template <class Header>
-  proto::Command CallMaster(int32_t code, const Header& header, std::string body = {}) {
-    proto::Command request = proto::MakeRequest(code, header);
-    request.body.emplace_back(std::move(body));
-    return cluster_.Call(cluster_.master().address(), std::move(request)).value();
-  }
-  bool OtherClientGetsLock() {
-    const proto::LockBatchRequestBody body{
-        .client_id = "other-client", .consumer_group = "G", .mq_set = {queue_}};
-    const auto reply =
-        CallMaster(RequestCode::kLockBatchMq, proto::LockBatchMqRequestHeader{}, proto::EncodeBody(body));
-    return !proto::DecodeBody<proto::LockBatchResponseBody>(reply.JoinedBody().view())
-                ->lock_ok_mq_set.empty();
-  }
-  int64_t DeadLetterCount() {
-    const auto reply =
-        CallMaster(RequestCode::kGetMaxOffset, proto::GetMaxOffsetRequestHeader{.topic = "%DLQ%G"});
-    return proto::DecodeHeader<proto::GetMaxOffsetResponseHeader>(reply.ext)->offset;
-  }
-  bool Logged(std::string_view text) { return cluster_.world().log.Has(text); }
-
-  const MessageQueue queue_{"T", "b0", 0};
-  Calls calls_;
-  std::function<bool(const std::string&, ConsumeContext&)> succeeds_ = [](auto&, auto&) { return true; };
-  OrderCluster cluster_{1, 1};
-  PushConsumerOptions options_ = cluster_.MemberOptions();
-};
 
 TEST_F(OrderedTest, FailedMessage_BlocksQueueForPause) {
   options_.ordered_pause = seconds(5);
@@ -450,112 +376,6 @@ TEST_F(OrderedTest, InvalidOptions_ErrorNamesOption) {
   EXPECT_TRUE(rejected("offset_file"));
   options_.allocation = Allocation::Named("avg");
   EXPECT_TRUE(rejected("allocation"));
-}
-
-class BroadcastTest : public OrderedTest {
- protected:
-  BroadcastTest() {
-    options_.model = MessageModel::kBroadcasting;
-    options_.ordered = false;
-    options_.consume_from = ConsumeFrom::kLastOffset;
-    options_.offset_file = "/state/offsets.json";
-    options_.client.offset_persist_interval = seconds(10);
-  }
-};
-
-TEST_F(BroadcastTest, Restart_ResumesWhereItStopped) {
-  ConsumerNode& a = Started("a");
-  cluster_.RunFor(seconds(2));
-  Send(1);
-  EXPECT_EQ(CallsWithin(1), (Calls{"a0"}));
-  a.Stop();
-  cluster_.RunFor(seconds(1));
-  Send(1);
-  a.Start();
-  EXPECT_EQ(CallsWithin(2), (Calls{"a1"}));
-}
-
-TEST_F(BroadcastTest, TopicCreatedWhileStopped_IsNotSkipped) {
-  options_.subscriptions = {{"Later"}};
-  ConsumerNode& a = Started("a");
-  cluster_.RunFor(seconds(2));
-  a.Stop();
-  cluster_.RunFor(seconds(1));
-  SentMessage message;
-  message.body_bytes = kBodyBytesMin;
-  ASSERT_EQ(cluster_.Call(cluster_.master().address(), NumberedSend(1, "Later", message))->code, 0);
-  cluster_.RunFor(seconds(2));
-  a.Start();
-  EXPECT_EQ(CallsWithin(2), (Calls{"a0"}));
-}
-
-TEST_F(BroadcastTest, PowerLoss_BeforeOrAfterTheFirstInterval_MissesNothing) {
-  Send(1);
-  ConsumerNode& a = Started("a");
-  cluster_.RunFor(seconds(2));
-  for (const char* const expected : {"a1", "a2"}) {
-    a.Kill(SimEnv::Loss::kPower);
-    Send(1);
-    a.Start();
-    EXPECT_EQ(CallsWithin(12), (Calls{expected}));
-  }
-}
-
-TEST_F(BroadcastTest, FailingDisk_IsLoggedAndReturnedByTheShutdown) {
-  ConsumerNode& a = Started("a");
-  a.host().disk.FailSyncs(100);
-  cluster_.RunFor(seconds(2));
-  Send(1);
-  EXPECT_EQ(CallsWithin(1), (Calls{"a0"}));
-  EXPECT_TRUE(Logged("cannot write the offset file"));
-  a.Stop();
-  cluster_.RunFor(seconds(3));
-  EXPECT_TRUE(Logged("stopped: kIoError"));
-}
-
-TEST_F(BroadcastTest, Ordered_NeedsNoLock_AndDropsMessageAfterLastAttempt) {
-  options_.ordered = true;
-  options_.reconsume_times_max = 1;
-  ASSERT_TRUE(OtherClientGetsLock());
-  Fails({"a0", "a0'"});
-  Started("a");
-  cluster_.RunFor(seconds(2));
-  Send(2);
-  EXPECT_EQ(CallsWithin(3), (Calls{"a0", "a0'", "a1"}));
-  EXPECT_EQ(DeadLetterCount(), 0);
-}
-
-class OffsetFileTest : public testing::Test {
- protected:
-  auto Open() { return client::OffsetFile::Open(runtime_, {}, "/state/offsets.json"); }
-  void Put(std::string_view text) {
-    ASSERT_TRUE(env_.files().CreateDirectories("/state").ok());
-    ASSERT_TRUE(WriteFileAtomically(env_.files(), "/state/offsets.json", text).ok());
-  }
-  World world_{1};
-  SimHost host_{"app", "10.0.3.1", 1, {}};
-  SimEnv env_{world_.scheduler, world_.network, host_, world_.log};
-  std::unique_ptr<Executor> loop_ = env_.NewExecutor({"loop", ExecutorKind::kIo});
-  client::ClientRuntime runtime_{env_, *loop_};
-};
-
-TEST_F(OffsetFileTest, SecondConsumer_IsRejectedUntilFirstCloses) {
-  const auto first = Open().value();
-  EXPECT_EQ(Open().status().code(), StatusCode::kAlreadyExists);
-  EXPECT_TRUE(first->Close().ok());
-  EXPECT_TRUE(Open().ok());
-}
-
-TEST_F(OffsetFileTest, TruncatedFile_FallsBackToPreviousVersion) {
-  Put(R"({"offsetTable":{{"brokerName":"b","queueId":2,"topic":"T"}:7}})");
-  Put(R"({"offsetTable":{{"brokerNa)");
-  EXPECT_EQ(Open().value()->offsets().at({"T", "b", 2}), 7);
-}
-
-TEST_F(OffsetFileTest, UnrelatedFile_IsRejectedAndUnchanged) {
-  Put(R"({"port":80})");
-  EXPECT_EQ(Open().status().code(), StatusCode::kCorrupt);
-  EXPECT_EQ(ReadWholeFile(env_.files(), "/state/offsets.json", 100).value(), R"({"port":80})");
 }
 
 }  // namespace

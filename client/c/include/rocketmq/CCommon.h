@@ -83,7 +83,7 @@ typedef enum _CLogLevel_ ROCKETMQ_INT_ENUM {
 
 // How the members of a consumer group divide messages.
 typedef enum _CMessageModel_ ROCKETMQ_INT_ENUM {
-  BROADCASTING = 0,  // Every member receives every message. Failed messages are not retried.
+  BROADCASTING = 0,  // Every member receives every message. It retries a failed one for about 2 minutes.
   CLUSTERING = 1     // Each message goes to one member.
 } CMessageModel;
 

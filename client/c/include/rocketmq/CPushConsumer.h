@@ -103,8 +103,7 @@ ROCKETMQ_C_LINKAGE int SetPushConsumerGroupID(CPushConsumer* consumer, const cha
 ROCKETMQ_C_LINKAGE const char* GetPushConsumerGroupID(CPushConsumer* consumer);
 
 // Sets the message model. The default is CLUSTERING. With BROADCASTING, the consumer keeps its offsets under
-// `~/.rocketmq_offsets/<ip>@<instance name>/<group>/`, and first continues from those that
-// rocketmq-client-cpp saved there.
+// `~/.rocketmq_offsets`, and first continues from those that rocketmq-client-cpp saved there.
 ROCKETMQ_C_LINKAGE int SetPushConsumerMessageModel(CPushConsumer* consumer, CMessageModel model);
 
 // This setter and the next two ignore a count below 1, and reduce one above the range.

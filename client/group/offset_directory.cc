@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client/group/offset_directory.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <vector>
+
+#include <pwd.h>
+
+#include "client/runtime/blocking_wait.h"
+#include "client/runtime/instance_settings.h"
+#include "common/base/mutex.h"
+#include "common/base/strings.h"
+
+namespace orbitmq::client {
+namespace {
+
+constexpr std::string_view kNumberedPrefix = "offsets-";
+constexpr Millis kLockInterval{10};
+constexpr int kLockAttemptsMax = 3000;
+
+// Percent-encodes everything that has a meaning in a path or separates the parts of a name.
+std::string PathSafe(std::string_view name) {
+  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  std::string safe;
+  for (const char c : name) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte > ' ' && byte < 0x7F && c != '/' && c != '%' && c != '@') {
+      safe += c;
+    } else {
+      safe += {'%', kDigits[byte / 16], kDigits[byte % 16]};
+    }
+  }
+  return safe;
+}
+
+// librocketmq passes its instance name as the unit name.
+std::string InstanceOf(const ClientOptions& client) {
+  if (client.unit_name.empty()) return PathSafe(client.instance_name);
+  if (client.instance_name == "DEFAULT") return PathSafe(client.unit_name);
+  return StrCat(PathSafe(client.instance_name), "@", PathSafe(client.unit_name));
+}
+
+}  // namespace
+
+Result<std::string> PathInHome(std::string_view relative) {
+  if (const char* home = std::getenv("HOME"); home != nullptr && *home != '\0')
+    return StrCat(home, "/", relative);
+  passwd entry{};
+  passwd* found = nullptr;
+  std::vector<char> buffer(size_t{16} << 10);
+  getpwuid_r(getuid(), &entry, buffer.data(), buffer.size(), &found);
+  if (found != nullptr) return StrCat(found->pw_dir, "/", relative);
+  return Status(StatusCode::kNotFound, StrCat("there is no home directory for ~/", relative, "; set HOME"));
+}
+
+Result<std::string> MakeOffsetDirectory(FileSystem& files, const OffsetOwner& owner) {
+  auto namesrvs = ParseNamesrvAddresses(NamesrvAddresses(owner.client));
+  if (!namesrvs.ok()) return namesrvs.status();
+  std::sort(namesrvs->begin(), namesrvs->end());
+  const auto group = PathInHome(StrCat(".rocketmq_offsets/orbitmq/", owner.group));
+  if (!group.ok()) return group.status();
+  const std::string instance = StrCat(*group, "/", PathSafe(owner.program), "@", InstanceOf(owner.client));
+  const auto path_for = [&](const Endpoint& namesrv) {
+    return StrCat(instance, "/", PathSafe(namesrv.ToString()));
+  };
+  for (const Endpoint& namesrv : *namesrvs) {
+    // Exists would also be true in a home directory that this user may not search.
+    if (files.List(path_for(namesrv)).ok()) return path_for(namesrv);
+  }
+  const std::string path = path_for(namesrvs->front());
+  if (Status made = CreateDirectoriesDurably(files, path); !made.ok()) return made;
+  return path;
+}
+
+bool HasOtherOffsetDirectories(FileSystem& files, const std::string& directory) {
+  const auto has_several = [&files](const std::string& parent) {
+    const auto entries = files.List(parent);
+    return entries.ok() && entries->size() > 1;
+  };
+  return has_several(DirectoryOf(directory)) || has_several(DirectoryOf(DirectoryOf(directory)));
+}
+
+Result<std::unique_ptr<FileLock>> LockOffsetDirectory(FileSystem& files, const std::string& directory) {
+  Mutex mutex;
+  Condition never;
+  for (int attempt = 0; attempt < kLockAttemptsMax; ++attempt) {
+    auto lock = files.Lock(directory + "/start.lock");
+    if (lock.status().code() != StatusCode::kAlreadyExists) return lock;
+    const MutexLock held(mutex);
+    (void)never.WaitFor(mutex, kLockInterval, [] { return false; });
+  }
+  return Status(StatusCode::kTimeout,
+                StrCat("another consumer has not finished starting in ", directory, "; is it suspended?"));
+}
+
+std::string NumberedOffsetFile(const std::string& directory, int number) {
+  return StrCat(directory, "/", kNumberedPrefix, number, ".json");
+}
+
+Result<std::set<std::string>> ListOffsetFiles(FileSystem& files, const std::string& directory) {
+  const auto entries = files.List(directory);
+  if (!entries.ok()) return entries.status();
+  std::set<std::string> paths;
+  for (const DirEntry& entry : *entries) {
+    // The backup counts, because the file itself is briefly absent during a write.
+    const bool has_offsets = entry.name.ends_with(".json") || entry.name.ends_with(".json.bak");
+    if (has_offsets && entry.name.starts_with(kNumberedPrefix))
+      paths.insert(StrCat(directory, "/", entry.name.substr(0, entry.name.find('.')), ".json"));
+  }
+  return paths;
+}
+
+}  // namespace orbitmq::client
