@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 
 #include "client/group/group_member.h"
 #include "client/message/received_rep.h"
 #include "common/base/strings.h"
+#include "common/message/lite_topic.h"
 
 namespace orbitmq::client {
 
@@ -17,6 +19,14 @@ inline void ReportGap(GroupMember& member, const MessageQueue& queue, int64_t of
                      {"offset", offset},
                      {"messages", count},
                      {"reason", StrCat("the broker cannot deliver them from ", QueueToString(queue))}});
+  ClientEvent event{.type = EventType::kMessagesLost, .lost_offset = offset, .lost_count = count};
+  MessageQueue named = queue;
+  if (const auto lite = ParseLiteQueue(queue.topic)) {
+    named.topic = lite->parent;
+    event.lite_topic = lite->name;
+  }
+  event.queues = {member.name_space().Strip(std::move(named))};
+  member.OnEvent(event);
 }
 
 }  // namespace orbitmq::client

@@ -31,6 +31,9 @@ enum class EventType : uint8_t {
   kLiteTopicRevoked,
   // A broadcasting consumer has dropped ClientEvent::message, for which its listener failed every time.
   kMessageDropped,
+  // The consumer has skipped ClientEvent::lost_count messages that it will never receive: retention or a
+  // purge has deleted them, possibly while the consumer was stopped, or they are corrupt.
+  kMessagesLost,
 };
 
 // A change of a client's queue assignment or connections. See ClientOptions::on_event.
@@ -44,10 +47,15 @@ struct ClientEvent {
   std::string address{};
   // For kBrokerDisconnected, kNameServerUnreachable and kAccessDenied, the cause.
   Status error{};
-  // For kLiteTopicRevoked, the name of the lite topic.
+  // For kLiteTopicRevoked, and for kMessagesLost in a lite topic, the name of the lite topic.
   std::string lite_topic{};
   // For kMessageDropped, the message. `queues` has its queue.
   std::optional<ReceivedMessage> message{};
+  // For kMessagesLost, the offset of the first lost message. `queues` has its queue, which may belong to a
+  // retry topic.
+  int64_t lost_offset = 0;
+  // For kMessagesLost, the number of consecutive messages, including any that the filter would have skipped.
+  int64_t lost_count = 0;
 };
 
 // Receives a client's events in the order in which they occurred. Events are notifications: the client does
