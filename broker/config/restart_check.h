@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "broker/config/broker_options.h"
@@ -27,5 +28,8 @@ std::optional<LogExtent> ReadLogExtent(FileSystem& files, const BrokerOptions& o
 std::vector<net::RestartObstacle> FindRestartObstacles(Env& env, BrokerOptions options,
                                                        const net::Predecessor& running,
                                                        const std::optional<LogExtent>& log);
+
+// Calls net::FindFilterWarnings for the listener of `running` that serves clients. Blocks.
+std::vector<std::string> FindFilterWarnings(Env& env, BrokerOptions options, const net::Predecessor& running);
 
 }  // namespace orbitmq::broker

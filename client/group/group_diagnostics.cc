@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/filter/filter_key.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/admin_stub.h"
@@ -18,11 +19,6 @@ constexpr Duration kDiagnosticsInterval = std::chrono::seconds(10);
 constexpr Duration kDiagnosticsIntervalPerMember = std::chrono::milliseconds(100);
 // A broker removes a silently broken connection within this time.
 constexpr Duration kDeadConnectionMax = std::chrono::seconds(130);
-
-bool SameFilter(const SubscriptionData& a, const SubscriptionData& b) {
-  if (IsTagExpression(a.expression_type) != IsTagExpression(b.expression_type)) return false;
-  return IsTagExpression(a.expression_type) ? a.tags_set == b.tags_set : a.sub_string == b.sub_string;
-}
 
 }  // namespace
 
@@ -114,7 +110,7 @@ void GroupDiagnostics::CompareSubscriptions(const std::string& member, const Sub
     if (IsRetryTopic(other.topic)) continue;
     const auto own = local.find(other.topic);
     if (own != local.end()) shared.insert(other.topic);
-    if (own != local.end() && SameFilter(own->second, other)) continue;
+    if (own != local.end() && FilterKey(own->second) == FilterKey(other)) continue;
     differences.push_back(StrCat(other.topic,
                                  " (here: ", own == local.end() ? "not subscribed" : own->second.sub_string,
                                  ", there: ", other.sub_string, ")"));
@@ -133,9 +129,8 @@ void GroupDiagnostics::CompareSubscriptions(const std::string& member, const Sub
   }
   mismatch_logged_ = true;
   log_.Warn(
-      "members of this consumer group have different subscriptions, so a message is never delivered if the "
-      "owner of its queue does not subscribe to it; use the same topics and tags in every member, or use "
-      "separate groups",
+      "members of this consumer group have different subscriptions, so queues stall, or on Apache's brokers "
+      "skip messages; use the same topics and tags in every member, or use separate groups",
       {{"group", group_}, {"other_member", member}, {"differences", Join(differences, "; ")}});
 }
 

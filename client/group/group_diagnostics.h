@@ -17,8 +17,8 @@ namespace orbitmq::client {
 // Detects two misconfigurations that make a group duplicate or lose messages even though no member fails, and
 // warns about each once:
 //   1. Another process uses this member's client id, so both consume the same queues.
-//   2. Members subscribe to different topics or tags, so a message is lost if the owner of its queue does not
-//      subscribe to it.
+//   2. Members subscribe to different topics or tags, so a message is not delivered while the owner of its
+//      queue does not subscribe to it.
 //
 // Threads: owned by the loop.
 class GroupDiagnostics final {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "remoting/restart/filter_survey.h"
 #include "remoting/rpc/client_link.h"
 #include "remoting/stubs/route_resolver.h"
 
@@ -21,10 +22,10 @@ constexpr Duration kProbeTimeout = std::chrono::seconds(5);
 // Blocking calls over one TLS context. Threads: the thread that created it.
 class Prober final {
  public:
-  Prober(Env& env, std::shared_ptr<TlsContext> tls)
+  Prober(Env& env, std::shared_ptr<TlsContext> tls, RequestSigner sign = {})
       : env_(env),
         loop_(env.NewExecutor({"restart-check", ExecutorKind::kIo})),
-        rpc_(RpcClient::New(env, {.tls = std::move(tls)}, *loop_)) {}
+        rpc_(RpcClient::New(env, {.tls = std::move(tls), .sign = std::move(sign)}, *loop_)) {}
   ~Prober() {
     Start<Done>([this](Completion<Done> done) {
       rpc_->Shutdown();
@@ -61,6 +62,29 @@ class Prober final {
     return failures;
   }
 
+  template <class T>
+  Result<T> Call(void (AdminStub::*method)(const Endpoint&, Duration, Completion<T>), const Endpoint& to) {
+    return Start<T>([&](Completion<T> done) { (admin_.*method)(to, kProbeTimeout, std::move(done)); }).get();
+  }
+
+  template <class T, class Arg>
+  std::vector<Result<T>> CallEach(void (AdminStub::*method)(const Endpoint&, const Arg&, Duration,
+                                                            Completion<T>),
+                                  const std::vector<std::pair<Endpoint, Arg>>& calls) {
+    constexpr size_t kConcurrentCallsMax = 32;
+    std::vector<std::future<Result<T>>> replies;
+    std::vector<Result<T>> results;
+    for (const auto& call : calls) {
+      replies.push_back(Start<T>([this, method, &call](Completion<T> done) {
+        (admin_.*method)(call.first, call.second, kProbeTimeout, std::move(done));
+      }));
+      if (replies.size() - results.size() == kConcurrentCallsMax)
+        results.push_back(replies[results.size()].get());
+    }
+    while (results.size() < replies.size()) results.push_back(replies[results.size()].get());
+    return results;
+  }
+
  private:
   template <class T, class Begin>
   std::future<Result<T>> Start(Begin begin) {
@@ -74,6 +98,7 @@ class Prober final {
   Env& env_;
   const std::unique_ptr<Executor> loop_;
   const std::unique_ptr<RpcClient> rpc_;
+  AdminStub admin_{*rpc_};
   std::unique_ptr<RouteResolver> resolver_;  // Owned by the loop.
 };
 
@@ -156,6 +181,32 @@ std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& nex
     CheckCertificates(env, next, obstacles);
   }
   return obstacles;
+}
+
+std::vector<std::string> FindFilterWarnings(Env& env, const Exposure& next, const Endpoint& broker) {
+  AccessOptions access = next.access;
+  TlsServerSettings trusting = next.tls;
+  trusting.client_verify =
+      false;  // The address is the running process's own, which no certificate need name.
+  const auto tls = OutgoingUsesTls(trusting) ? NewOutgoingTlsContext(trusting)
+                                             : Result<std::shared_ptr<TlsContext>>(nullptr);
+  // FindRestartObstacles reports invalid options.
+  if (!tls.ok() || !ResolveAccessOptions(env.files(), next.tls, access).ok()) return {};
+  Prober prober(env, *tls, ServerSignerOf(access));
+  const auto runtime = prober.Call(&AdminStub::GetRuntimeStats, broker);
+  if (runtime.ok() && runtime->table.contains(proto::kFilterHoldCountKey)) return {};
+  FilterSurvey survey{.incomplete = runtime.status()};
+  if (runtime.ok()) survey.Add(prober, broker);
+  std::vector<std::string> warnings;
+  for (const auto& [group, conflict] : survey.conflicts) {
+    if (conflict.empty()) continue;
+    warnings.push_back(StrCat("in consumer group ", Printable(group), ", ", conflict, "; ",
+                              kFilterSurveyEffect, "\n  ", kFilterSurveyRemedy));
+  }
+  if (!survey.incomplete.ok())
+    warnings.push_back(
+        StrCat("the consumer groups' filters are not all checked: ", survey.incomplete.text()));
+  return warnings;
 }
 
 Status RestartVerdict(std::span<const RestartObstacle> obstacles, std::string_view config_file) {

@@ -41,6 +41,11 @@ struct Successor {
 std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& next,
                                                   const Predecessor& running);
 
+// Warnings about the consumer groups whose queues the successor would hold, and the running `broker` does
+// not. They are no obstacles, because the operator can only opt out afterwards. Signs its requests like a
+// server. Blocks.
+std::vector<std::string> FindFilterWarnings(Env& env, const Exposure& next, const Endpoint& broker);
+
 // OK without obstacles. Otherwise kFailedPrecondition, with a line for each. `config_file` may be empty.
 Status RestartVerdict(std::span<const RestartObstacle> obstacles, std::string_view config_file);
 

@@ -27,7 +27,7 @@ DISTRIBUTION, BIN = (pathlib.Path(path).resolve() for path in sys.argv[1:3])
 OPEN, LOCAL, UNVERIFIED = "allowAnonymous=true", "bindAddress=127.0.0.1", "tls.client.authServer=false"
 CONTROLLER = ("controllerDLegerGroup=g", "controllerDLegerSelfId=n0", "controllerStorePath=controller",
               "controllerDLegerPeers=n0-127.0.0.1:9878")
-GET_ALL_TOPICS = 21
+GET_ALL_TOPICS, GET_ALL_GROUPS, GET_CONSUMERS, GET_RUNNING_INFO = 21, 201, 203, 307
 
 
 class Server:
@@ -230,7 +230,13 @@ class ApacheBroker(StubBroker):
                    "commitLogMinOffset": str(900 << 30), "commitLogMaxOffset": str(1700 << 30),
                    "earliestMessageTimeStamp": str(int(time.time() - 10 * 3600) * 1000)}
         bodies = {GET_RUNTIME: json.dumps({"table": runtime}), GET_CONFIG: "brokerName=old\n",
-                  GET_ALL_TOPICS: '{"topicConfigTable":{}}'}
+                  GET_ALL_TOPICS: '{"topicConfigTable":{}}',
+                  GET_ALL_GROUPS: '{"subscriptionGroupTable":{"billing":{"groupName":"billing"}}}',
+                  GET_CONSUMERS: '{"connectionSet":[{"clientId":"paid"},{"clientId":"refunded"}]}'}
+        if request.code == GET_RUNNING_INFO:
+            tag = request.ext["clientId"]
+            subscription = {"topic": "orders", "subString": tag, "tagsSet": [tag]}
+            bodies[GET_RUNNING_INFO] = json.dumps({"subscriptionSet": [subscription]})
         return encode_reply(request.opaque, 0, None, bodies.get(request.code, "").encode(), None)
 
 
@@ -247,6 +253,8 @@ def migration_check_finds_the_same_and_the_unsafe_lines(site):
         output = findings()
         assert "would leave the network" in output and OPEN in output, output
         assert "messages of 10 h" in output and "add cleanFileForciblyEnable=true" in output, output
+        assert "group billing" in output and 'paid subscribes to orders with "paid"' in output, output
+        assert 'refunded subscribes to orders with "refunded"' in output, output
         rewritten = ("bindAddress=0.0.0.0", "flushDiskType=ASYNC_FLUSH", "cleanFileForciblyEnable=true")
         output = findings(*rewritten)
         assert "would refuse to start" in output and OPEN in output and "lives on" not in output, output

@@ -120,15 +120,15 @@ class FakeBroker:
 class FakeMember:
     """A consumer group member that holds messages and has not consumed any."""
 
-    def __init__(self, fixture, group, topic, client_id, held):
+    def __init__(self, fixture, group, topic, client_id, held, tag="*"):
         state = {"cachedMsgCount": held, "cachedMsgMinOffset": 0, "lastPullTimestamp": 1000,
                  "lastConsumeTimestamp": 1000}
         queue = json.dumps({"brokerName": "broker-a", "queueId": 0, "topic": topic})
-        self.info = json.dumps({"mqTable": {queue: state},
+        subscription = {"topic": topic, "subString": tag, "subVersion": 1, "tagsSet": list({tag} - {"*"})}
+        self.info = json.dumps({"mqTable": {queue: state}, "subscriptionSet": [subscription],
                                 "properties": {"PROP_CONSUME_TYPE": "CONSUME_PASSIVELY"}}).encode()
         host, port = fixture.broker.split(":")
         self.connection = socket.create_connection((host, int(port)), timeout=TIMEOUT)
-        subscription = {"topic": topic, "subString": "*", "subVersion": 1}
         heartbeat = {"clientID": client_id, "producerDataSet": [], "consumerDataSet": [
             {"groupName": group, "consumeType": "CONSUME_PASSIVELY", "messageModel": "CLUSTERING",
              "consumeFromWhere": "CONSUME_FROM_FIRST_OFFSET", "subscriptionDataSet": [subscription]}]}
@@ -167,6 +167,29 @@ def why_reports_lag_of_group_without_offset(fixture):
         with FakeMember(fixture, "hung", topic, "10.0.0.1@1", held=0):
             report = fixture.json("why", "hung")
             assert report["state"] == "duplicateIds" and "10.0.0.1@1" in report["diagnosis"], report
+
+
+@case
+def why_and_doctor_name_members_with_different_filters(fixture):
+    topic = fixture.topic("Rollout", queues=1)
+    members = f'old@1 subscribes to {topic} with "paid"', f'new@1 subscribes to {topic} with "*"'
+
+    def conflicts():
+        findings = json.loads(fixture.call("doctor", "--json").stdout)["findings"]
+        return [row["finding"] for row in findings if "subscription conflict" in row["finding"]]
+
+    with FakeMember(fixture, "rolling", topic, "old@1", held=0, tag="paid"), \
+            FakeMember(fixture, "rolling", topic, "new@1", held=0):
+        report = fixture.json("why", "rolling")
+        assert report["state"] == "conflict", report
+        for text in (report["diagnosis"], *conflicts()):
+            assert all(member in text for member in members) and "until they agree" in text, text
+        assert len(conflicts()) == 1, conflicts()
+        fixture.run("updateSubGroup", "-b", fixture.broker, "-g", "rolling",
+                    "--attributes", "+filter.hold=false")
+        text = fixture.json("why", "rolling")["diagnosis"]
+        assert all(member in text for member in members) and "until they agree" not in text, text
+        assert not conflicts()
 
 
 @case

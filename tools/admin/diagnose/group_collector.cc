@@ -10,6 +10,7 @@
 #include "common/filter/suspicious_tag.h"
 #include "common/message/names.h"
 #include "remoting/protocol/codes.h"
+#include "remoting/restart/filter_survey.h"
 #include "remoting/stubs/console_stub.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
@@ -231,6 +232,27 @@ void AddFilters(const proto::ConsumerConnection& members, GroupSnapshot& snapsho
   }
 }
 
+// A deployment passes through different topics too, but skips nothing then. SameSubscriptions has decided
+// whether that has lasted too long.
+void AddSubscriptionConflict(const RunningInfos& infos, GroupSnapshot& snapshot) {
+  snapshot.subscription_conflict = net::DescribeFilterConflict(infos);
+  if (!snapshot.subscription_conflict.empty()) snapshot.same_subscriptions = false;
+  if (snapshot.same_subscriptions || !snapshot.subscription_conflict.empty()) return;
+  std::map<std::string, std::string> subscribers;  // One for each topic.
+  for (const auto& [client, info] : infos) {
+    for (const SubscriptionData& own : info.subscription_set)
+      subscribers.try_emplace(own.topic, proto::DescribeSubscriber(client, own));
+  }
+  for (const auto& [client, info] : infos) {
+    for (const auto& [topic, subscriber] : subscribers) {
+      if (std::ranges::count(info.subscription_set, topic, &SubscriptionData::topic) > 0) continue;
+      snapshot.subscription_conflict = StrCat(subscriber, ", but ", Printable(client),
+                                              " does not, so nobody consumes its share of the queues");
+      return;
+    }
+  }
+}
+
 void AddLiteTopics(Cluster& cluster, const std::string& group, const std::string& parent,
                    GroupSnapshot& snapshot) {
   constexpr int32_t kListedLiteTopics = 10;
@@ -363,6 +385,13 @@ void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snaps
     const auto expired = runtime->table.find(StrCat("popExpiredInBacklog@", group));
     if (expired != runtime->table.end())
       snapshot.expired_in_backlog += ParseInt<int32_t>(expired->second).value_or(INT32_MAX);
+    // The broker also knows the members that did not respond, or that it expects to reconnect.
+    const auto hold = runtime->table.find(StrCat(proto::kFilterHoldKeyPrefix, group));
+    if (hold != runtime->table.end() && (!snapshot.same_subscriptions || TotalLag(snapshot) > 0)) {
+      snapshot.same_subscriptions = false;
+      snapshot.subscription_conflict = Printable(hold->second, 1024);
+      snapshot.filter_hold = true;
+    }
     const auto unreadable = runtime->table.find("storeReadFailure");
     if (unreadable != runtime->table.end())
       snapshot.read_failure = StrCat(broker.ToString(), " ", Printable(unreadable->second, 512));
@@ -398,6 +427,8 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     if (!infos.ok()) return infos.status();
     snapshot.responding_members = infos->size();
     snapshot.same_subscriptions = SameSubscriptions(*infos, cluster.env().clock().WallMillis());
+    if (members->message_model != proto::MessageModel::kBroadcasting)
+      AddSubscriptionConflict(*infos, snapshot);
     AddMembers(group, *infos, snapshot);
   } else if (MembersAreUnknown(members.status()) &&
              (!AdminConnection::Unreachable(members.status()) || !stats.ok())) {

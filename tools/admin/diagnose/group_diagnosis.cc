@@ -235,6 +235,19 @@ std::optional<GroupDiagnosis> DiagnoseLiteTopics(const GroupSnapshot& snapshot) 
       "subscribe to them again, or let them expire with the parent's attribute lite.topic.expiration"};
 }
 
+GroupDiagnosis DiagnoseSubscriptions(const GroupSnapshot& snapshot) {
+  const std::string text =
+      StrCat("subscription conflict: ", snapshot.subscription_conflict.empty()
+                                            ? "members of the group have different subscriptions"
+                                            : snapshot.subscription_conflict);
+  if (snapshot.filter_hold) {
+    return {GroupState::kConflict, StrCat(text, "; ", kFilterHoldEffect, "; ", LagPhrase(TotalLag(snapshot))),
+            kFilterHoldRemedy};
+  }
+  return {GroupState::kConflict, text,
+          "subscribe every member to the same topics and tags, or use separate groups"};
+}
+
 // Detects members that conflict with each other.
 std::optional<GroupDiagnosis> DiagnoseConflicts(const GroupSnapshot& snapshot) {
   if (!snapshot.popping_member.empty() && !snapshot.pulling_member.empty()) {
@@ -298,10 +311,7 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
             "give each member a unique instance name (Java: setInstanceName or -Drocketmq.client.name); if a "
             "member has only lost its connection, this clears within two minutes"};
   }
-  if (!snapshot.same_subscriptions) {
-    return {GroupState::kConflict, "subscription conflict: members of the group have different subscriptions",
-            "subscribe every member to the same topics and tags, or use separate groups"};
-  }
+  if (!snapshot.same_subscriptions) return DiagnoseSubscriptions(snapshot);
   if (const auto diagnosis = DiagnoseLiteTopics(snapshot)) return *diagnosis;
   if (const auto diagnosis = DiagnoseConflicts(snapshot)) return *diagnosis;
   if (const GroupQueue* stuck = StuckQueue(snapshot)) {

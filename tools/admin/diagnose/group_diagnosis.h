@@ -48,6 +48,8 @@ struct GroupSnapshot {
   bool popping = false;
   std::vector<std::string> duplicate_ids{};  // Client ids that several members share.
   bool same_subscriptions = true;
+  std::string subscription_conflict{};  // Names two members whose subscriptions differ, if they are known.
+  bool filter_hold = false;             // A broker holds queues because of that conflict.
   // The client id of one clustering-mode member of each kind; empty if there is none.
   std::string popping_member{};
   std::string pulling_member{};
@@ -127,6 +129,12 @@ inline constexpr int64_t kGrowingLagAgeMs = 15'000;
 // A group is slow if a message has waited longer.
 inline constexpr int64_t kSlowMs = 60'000;
 inline constexpr int64_t kRecentDeadLettersMs = 3'600'000;
+
+inline constexpr char kFilterHoldEffect[] =
+    "until they agree, each waits at the first message that only another member wants";
+inline constexpr char kFilterHoldRemedy[] =
+    "finish the deployment, or use separate groups; to skip those messages instead, run mqadmin "
+    "updateSubGroup --attributes +filter.hold=false for the group";
 
 bool IsOffline(const GroupSnapshot& snapshot);
 // Whether messages have waited too long, other than those that a working group is processing or retrying.

@@ -6,10 +6,12 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/restart/filter_survey.h"
 #include "tools/admin/diagnose/group_collector.h"
 #include "tools/admin/text/plural.h"
 
@@ -159,8 +161,48 @@ FindingList FindGroupsWithDeadLetters(Cluster& cluster, const ClusterSnapshot& s
 
 }  // namespace
 
+FindingList FindFilterConflicts(Cluster& cluster, const std::vector<BrokerSnapshot>& brokers) {
+  std::map<std::string, std::string> held;
+  net::FilterSurvey survey;
+  for (const BrokerSnapshot& broker : brokers) {
+    if (broker.id != kMasterId || !broker.probe_status.ok() || broker.runtime.empty()) continue;
+    const auto count = broker.runtime.find(proto::kFilterHoldCountKey);
+    if (count == broker.runtime.end()) {
+      const Endpoint address = *ParseEndpoint(broker.address);
+      survey.Add(cluster.admin(), address);
+      if (const Status error = std::exchange(survey.incomplete, {}); !error.ok())
+        ReportGap(cluster, "the filters of some consumers", address, error);
+      continue;
+    }
+    int64_t undescribed = ParseInt<int64_t>(count->second).value_or(0);
+    for (const auto& [key, text] : broker.runtime) {
+      if (!key.starts_with(proto::kFilterHoldKeyPrefix)) continue;
+      held.emplace(key.substr(proto::kFilterHoldKeyPrefix.size()), Printable(text, 1024));
+      --undescribed;
+    }
+    if (undescribed > 0) {
+      cluster.observer().ReportIncomplete(
+          StrCat(broker.address, " holds the queues of ", Pluralize(undescribed, "more consumer group")));
+    }
+  }
+  FindingList findings;
+  for (const auto& [group, conflict] : held) {
+    findings.push_back({Severity::kWarning, StrCat("group ", Printable(group)),
+                        StrCat("subscription conflict: ", conflict, "; ", kFilterHoldEffect),
+                        kFilterHoldRemedy});
+  }
+  for (const auto& [group, conflict] : survey.conflicts) {
+    if (conflict.empty() || held.contains(group)) continue;
+    findings.push_back({Severity::kWarning, StrCat("group ", Printable(group)),
+                        StrCat("subscription conflict: ", conflict, "; ", net::kFilterSurveyEffect),
+                        net::kFilterSurveyRemedy});
+  }
+  return findings;
+}
+
 FindingList ExamineGroups(Cluster& cluster, const ClusterSnapshot& snapshot) {
-  FindingList findings = FindLaggingGroups(cluster, snapshot);
+  FindingList findings = FindFilterConflicts(cluster, snapshot.brokers);
+  for (Finding& finding : FindLaggingGroups(cluster, snapshot)) findings.push_back(std::move(finding));
   for (Finding& finding : FindGroupsWithDeadLetters(cluster, snapshot))
     findings.push_back(std::move(finding));
   return findings;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "common/filter/filter_key.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/java_text.h"
 
@@ -17,15 +18,14 @@ bool IsPush(const proto::ConsumerRunningInfo& info) {
   return Property(info, "PROP_CONSUME_TYPE") == "CONSUME_PASSIVELY";
 }
 
-// A pop skips non-matching messages for the whole group. Members may pop different topics, though.
+// Members that pop need the same filters, but not the same topics.
 bool PopFiltersAgree(const std::map<std::string, proto::ConsumerRunningInfo>& members) {
   std::map<std::string, const SubscriptionData*> by_topic;
   for (const auto& [client, info] : members) {
     if (info.mq_pop_table.empty() && Property(info, "PROP_CONSUME_TYPE") != "CONSUME_POP") continue;
     for (const SubscriptionData& entry : info.subscription_set) {
       const SubscriptionData& first = *by_topic.emplace(entry.topic, &entry).first->second;
-      const bool tags = IsTagExpression(first.expression_type) && IsTagExpression(entry.expression_type);
-      if (tags ? first.tags_set != entry.tags_set : first.sub_string != entry.sub_string) return false;
+      if (FilterKey(first) != FilterKey(entry)) return false;
     }
   }
   return true;

@@ -16,6 +16,7 @@
 #include "remoting/protocol/bodies/topics/unsupported_topics.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/drain_status.h"
+#include "tools/admin/diagnose/lag_findings.h"
 #include "tools/admin/diagnose/unsafe_settings.h"
 #include "tools/admin/text/plural.h"
 #include "tools/mqadmin/security/plain_acl.h"
@@ -90,6 +91,7 @@ class MigrationCheck final {
     // After one updateBrokerConfig, Apache's broker has written all its defaults into the file.
     for (Finding& unsafe : UnsafeSettings(file_, path_)) Add(std::move(unsafe));
     CheckAccounts();
+    for (Finding& conflict : FindFilterConflicts(session_.cluster(), brokers)) Add(std::move(conflict));
     MigrationReport report{route_};
     for (auto& [finding, places] : found_) {
       finding.where = Join(places, ", ");

@@ -149,8 +149,9 @@ constexpr CliOption kUpdateSubGroup[] = {
      "notify the members immediately when a member joins or leaves"},
     {"", "attributes", ValueKind::kText, Need::kOptional,
      "comma-separated attribute changes: +key=value sets, -key removes. The key priority.factor is the "
-     "percentage of pops that read a priority topic in priority order, and lite.bind.topic names "
-     "the parent topic of a lite group"}};
+     "percentage of pops that read a priority topic in priority order, lite.bind.topic names "
+     "the parent topic of a lite group, and filter.hold=false lets members with different filters skip "
+     "each other's messages"}};
 constexpr CliOption kDeleteSubGroup[] = {kThisBroker,
                                          kThisCluster,
                                          kGroupName,
