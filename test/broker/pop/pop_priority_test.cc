@@ -97,7 +97,7 @@ TEST_F(PriorityTest, Send_Priority_SelectsAReadableQueueOfAnyTopic) {
   unread.write_queue_nums = 4;
   ASSERT_EQ(caller_->Call(RequestCode::kUpdateAndCreateTopic, unread).code, ResponseCode::kSuccess);
   Send({.topic = "Unread", .properties = PropertiesFromMap({{std::string(kPriorityProperty), "3"}})});
-  EXPECT_EQ(PullAll("Unread", 1).size(), 1U);
+  EXPECT_EQ(PullAll("Unread", 3).size(), 1U) << "every writable queue is readable";
   CreateTopic("T", 3);
   EXPECT_EQ(SendWithPriority("3"), 2) << "queue 3 is being drained";
   EXPECT_EQ(FindProperty(PullAll("T", 3).at(0).properties, kPriorityProperty), "2147483647");

@@ -128,7 +128,7 @@ constexpr CliOption kUpdateSubGroup[] = {
     kGroupName,
     {"s", "consumeEnable", ValueKind::kBool, Need::kOptional, "allow the group to consume"},
     {"m", "consumeFromMinEnable", ValueKind::kBool, Need::kOptional,
-     "start consuming at the earliest message"},
+     "start at the earliest message of each queue in which the group has no offset (needs format level 3)"},
     {"d", "consumeBroadcastEnable", ValueKind::kBool, Need::kOptional,
      "allow broadcasting mode (default for a new group: false)"},
     {"o", "consumeMessageOrderly", ValueKind::kBool, Need::kOptional, "consume messages in order"},
