@@ -5,6 +5,7 @@
 
 #include "broker/metadata/saves.h"
 #include "common/base/check.h"
+#include "store/api/store_files.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -58,7 +59,13 @@ bool IsLegalTransition(RoleState from, RoleState to) {
   return false;
 }
 
-RoleMachine::RoleMachine(const ReplicaDependencies& deps) : deps_(deps), state_(InitialState(deps)) {
+bool HasReplicated(const ReplicaDependencies& deps) {
+  return deps.env.files().Exists(
+      store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kReplicated));
+}
+
+RoleMachine::RoleMachine(const ReplicaDependencies& deps)
+    : deps_(deps), state_(InitialState(deps)), log_unverified_(!HasReplicated(deps)) {
   deps_.role_view.state_.store(ViewStateOf(state_));
 }
 
@@ -113,6 +120,7 @@ Async<Done> RoleMachine::Promote(BrokerRole role, const PromotionSteps& steps) {
   // The replay may have raised offsets, and replication ran until the store changed its role.
   const Result<Done> clamped_again = co_await RunOn(deps_.disk, [&] {
     const Status status = clamp_progress();
+    log_unverified_.store(!HasReplicated(deps_));
     const bool fences_due = steps.may_lack_messages || deps_.boot.reused_from();
     return fences_due ? CombineStatuses(status, FenceOffsets()) : status;
   });
@@ -132,7 +140,8 @@ Status RoleMachine::FenceOffsets() {
 
 void RoleMachine::BecomeMaster() {
   ORBITMQ_CHECK(deps_.options.Get()->broker_role != BrokerRole::kSlave, "only a promoted broker leads");
-  deps_.offsets.fences().BeginServing();
+  using enum OffsetFences::Log;
+  deps_.offsets.fences().BeginServing(deps_.store, kComplete);
   deps_.services.SetActive(true);
   TransitionTo(RoleState::kMaster);
 }
@@ -187,6 +196,7 @@ void RoleMachine::ApplyRole(BrokerRole role, BrokerId id) {
   options.broker_id = id;
   deps_.store.replication().SetAckPolicy(ToAckPolicy(options));
   deps_.options.Set(std::move(options));
+  if (role == BrokerRole::kSlave) deps_.offsets.fences().DropProvisionalFences();
   for (const TableRow& row : deps_.tables) row.table.SetFollower(role == BrokerRole::kSlave);
 }
 

@@ -22,6 +22,8 @@ enum class RoleState : uint8_t {
 
 // Whether RoleMachine allows this transition. Staying in a state is always allowed.
 bool IsLegalTransition(RoleState from, RoleState to);
+// Whether another replica has shared this broker's log. Blocks.
+bool HasReplicated(const ReplicaDependencies& deps);
 
 // The sole owner of the broker's role. Only this class updates the copies of the role that other components
 // read: RoleView, brokerRole and brokerId in the options, the roles of the store and the tables, and
@@ -71,6 +73,8 @@ class RoleMachine final {
   // Fences the consumer offsets, and clears the boot file once the fences are saved. After an error they are
   // in effect and saved later. Blocks: call it on the disk executor, or during startup.
   Status FenceOffsets();
+  // Call if the log had lost records that another replica still had. It may have lost more.
+  void DistrustLog() { log_unverified_.store(true); }
   // Returns to kSlave after the store failed to become the leader.
   void AbortPromotion() { TransitionTo(RoleState::kSlave); }
   // Enters kMaster: starts the master services and accepts sends.
@@ -99,6 +103,9 @@ class RoleMachine final {
 
   const ReplicaDependencies& deps_;
   RoleState state_;
+  // No other replica vouches for the log, so the next BecomeMaster takes provisional fences. They would be
+  // wrong after an ordinary restart or failover of a replica, because slaves give out offsets too.
+  std::atomic<bool> log_unverified_;
   std::atomic<bool> changing_{false};
   std::atomic<bool> stopping_{false};
 };

@@ -11,7 +11,6 @@
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/stubs/stub_call.h"
-#include "store/api/store_files.h"
 
 namespace orbitmq::broker {
 
@@ -21,11 +20,6 @@ namespace {
 
 Status Rejected(std::string_view why, Reason reason) {
   return Status(StatusCode::kFailedPrecondition, why).WithReason(reason);
-}
-
-bool HasReplicated(const ReplicaDependencies& deps) {
-  return deps.env.files().Exists(
-      store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kReplicated));
 }
 
 }  // namespace
@@ -412,6 +406,7 @@ void StaticRole::CompareLogs(std::vector<Endpoint> slaves, Completion<Done> read
       return ProbeAgain(std::move(ready));
     }
     recovered_tail_ = outcome == StartupLogCheck::Outcome::kLeadAfterRecovery;
+    if (recovered_tail_) role_.DistrustLog();
     if (!deps_.boot.lost_tail()) return MergeFromSlaves(std::move(slaves), std::move(ready));
     Spawn(deps_.loop, role_lifetime_.token(), FenceAndMerge(std::move(slaves), std::move(ready)));
   }));

@@ -2,7 +2,10 @@
 #include "broker/metadata/offset_fences.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <map>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
@@ -15,6 +18,26 @@ constexpr size_t kReportEntriesMax = 1'000'000;
 
 uint64_t ReportKeyOf(const OffsetKey& key, uint64_t connection) {
   return NameHash()(StrCat(connection, " ", key.queue_id, " ", key.topic, " ", key.group));
+}
+
+// The kinds of entries in OffsetFences::facts_. A value is 0 at first, and only grows.
+enum class Fact : uint8_t {
+  kFence,              // Of a queue.
+  kGivenToGroup,       // The highest offset in a queue.
+  kGivenToConnection,  // Likewise.
+  kConnection,         // How often a group's fence was reported to it, up to kPassed; or kPassedAsMember.
+  kMemberPassed,
+  kTopicWentBack,  // A consumer has shown an offset that this master has not given out.
+};
+constexpr int64_t kPassed = OffsetFences::kReportsMax;
+constexpr int64_t kPassedAsMember = kPassed + 1;
+
+// `who` is a connection or a member's identity.
+uint64_t KeyOf(Fact fact, const OffsetKey& key, uint64_t who = 0) {
+  const std::array<uint64_t, 5> parts{std::to_underlying(fact), NameHash()(key.group), NameHash()(key.topic),
+                                      static_cast<uint64_t>(key.queue_id), who};
+  const auto bytes = std::bit_cast<std::array<char, sizeof(parts)>>(parts);
+  return NameHash()({bytes.data(), bytes.size()});
 }
 
 uint32_t MonotonicSeconds(MonoTime time) {
@@ -112,8 +135,22 @@ void OffsetFences::RemoveTopic(std::string_view topic) {
   queue_ends_.erase(std::string(topic));
 }
 
-void OffsetFences::BeginServing() {
-  if (!awaits_serving_.exchange(false)) return;
+void OffsetFences::BeginServing(store::MessageStore& store, Log log) {
+  const bool was_set = awaits_serving_.exchange(false);
+  DropProvisionalFences();
+  if (was_set || log == Log::kUnverified) {
+    std::unordered_map<uint64_t, int64_t> ends;
+    for (const QueueKey& queue : store.Queues()) {
+      if (IsLiteQueue(queue.topic)) continue;
+      ends[KeyOf(Fact::kFence, {{}, queue.topic, queue.queue_id})] =
+          store.Range(queue).value_or(store::OffsetRange{}).max.value;
+    }
+    const MutexLock lock(mutex_);
+    facts_ = std::move(ends);
+    facts_max_ = facts_.size() + kReportEntriesMax;
+    provisional_.store(true);
+  }
+  if (!was_set) return;
   if (InReturnPeriod()) StartReturnPeriod();
   // The offset journal was not running when the fences were set.
   const auto report = [this](std::string_view group, std::string_view topic,
@@ -123,6 +160,12 @@ void OffsetFences::BeginServing() {
     }
   };
   table_.ForEach(report, OffsetTable::LiteQueues::kSkip);
+}
+
+void OffsetFences::DropProvisionalFences() {
+  const MutexLock lock(mutex_);
+  provisional_.store(false);
+  facts_ = decltype(facts_)();
 }
 
 void OffsetFences::StartReturnPeriod() {
@@ -159,6 +202,12 @@ std::optional<int64_t> OffsetFences::FenceOf(const OffsetKey& key, const QueuePo
   return topic != queue_ends_.end() && topic->second.contains(key.queue_id) ? topic->second[key.queue_id] : 0;
 }
 
+int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, const Consumer& consumer,
+                                  store::QueueReader& queues) {
+  offset = CheckProvisionalFence(key, offset, Use::kCommit, consumer, queues).value_or(offset);
+  return LimitCommit(key, offset, consumer.connection);
+}
+
 int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection) {
   if (!used_.load()) return offset;
   const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
@@ -170,7 +219,14 @@ int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t
 }
 
 std::optional<int64_t> OffsetFences::CheckPull(const OffsetKey& key, const Pull& pull,
-                                               store::QueueReader& queues) {
+                                               const Consumer& consumer, store::QueueReader& queues) {
+  if (const auto fence = CheckSavedFence(key, pull, consumer.connection, queues)) return fence;
+  return CheckProvisionalFence(key, pull.offset, pull.waits ? Use::kWaitingPull : Use::kPull, consumer,
+                               queues);
+}
+
+std::optional<int64_t> OffsetFences::CheckSavedFence(const OffsetKey& key, const Pull& pull,
+                                                     uint64_t connection, store::QueueReader& queues) {
   if (!used_.load()) return std::nullopt;
   const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
   std::optional<int64_t> fence = FenceOf(key, position);
@@ -186,7 +242,7 @@ std::optional<int64_t> OffsetFences::CheckPull(const OffsetKey& key, const Pull&
     const MutexLock lock(mutex_);
     // Fencing the connections again only repeats messages.
     if (reports_.size() >= kReportEntriesMax) reports_.clear();
-    int& reports = reports_[ReportKeyOf(key, pull.connection)];
+    int& reports = reports_[ReportKeyOf(key, connection)];
     if (beyond && reports < kReportsMax) {
       ++reports;
       return fence;
@@ -198,6 +254,83 @@ std::optional<int64_t> OffsetFences::CheckPull(const OffsetKey& key, const Pull&
     table_.ForceUpdate(key, [end_s](QueuePosition& queue) { queue.fence_end_s = end_s; });
   }
   return std::nullopt;
+}
+
+std::optional<int64_t> OffsetFences::CheckProvisionalFence(const OffsetKey& key, int64_t offset, Use use,
+                                                           const Consumer& consumer,
+                                                           store::QueueReader& queues) {
+  if (!consumer.follows_broker || !provisional_.load()) return std::nullopt;
+  const uint64_t connection = KeyOf(Fact::kConnection, key, consumer.connection);
+  if (const MutexLock lock(mutex_); Recall(connection) == kPassedAsMember) return std::nullopt;
+  if (!CanBeFenced(key.group, key.topic)) return std::nullopt;
+  const std::optional<Member> member = consumer.find_member();
+  const auto [min, max] = queues.Range({std::string(key.topic), key.queue_id}).value_or(store::OffsetRange{});
+  const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
+  const int64_t committed = member && member->broadcasts ? 0 : position.committed.get().value_or(0);
+  const OffsetKey queue{{}, key.topic, key.queue_id};
+  const uint64_t went_back = KeyOf(Fact::kTopicWentBack, {{}, key.topic, 0});
+
+  std::optional<int64_t> fence;
+  {
+    const MutexLock lock(mutex_);
+    if (!provisional_.load()) return std::nullopt;
+    fence = std::max({Recall(KeyOf(Fact::kFence, queue)), min.value, committed});
+    bool passes =
+        offset <= std::max(*fence, Recall(KeyOf(Fact::kGivenToConnection, queue, consumer.connection))) ||
+        Recall(connection) >= kPassed ||
+        (member && Recall(KeyOf(Fact::kMemberPassed, key, member->identity)) != 0);
+    if (!passes && offset <= Recall(KeyOf(Fact::kGivenToGroup, key))) {
+      // It may have reconnected, or be another member that returns late. Its heartbeat will tell.
+      if (!member) return std::nullopt;
+      passes = Recall(went_back) == 0;
+    }
+    if (passes && use != Use::kCommit) {
+      Remember(KeyOf(Fact::kGivenToGroup, key), std::min(offset, max.value));
+      Remember(connection, member ? kPassedAsMember : kPassed);
+      if (member) Remember(KeyOf(Fact::kMemberPassed, key, member->identity), 1);
+    }
+    if (passes) return std::nullopt;
+    // The SDK checks for a reset with pulls that do not wait, and ignores other responses to them.
+    if (use == Use::kWaitingPull) Remember(connection, Recall(connection) + 1);
+    fence = std::min(*fence, max.value);
+    if (Recall(went_back) != 0) return fence;
+    Remember(went_back, 1);
+  }
+  env_.log().Warn(
+      "a consumer has an offset that this store never gave out; the store may have been emptied "
+      "or restored, so the topic's consumers go back to its new messages",
+      {{"group", key.group}, {"topic", key.topic}, {"offset", offset}, {"fence", *fence}});
+  return fence;
+}
+
+void OffsetFences::RecordGiven(const OffsetKey& key, int64_t offset) {
+  if (offset <= 0 || !provisional_.load() || !CanBeFenced(key.group, key.topic)) return;
+  const uint64_t fact = KeyOf(Fact::kGivenToGroup, key);
+  const MutexLock lock(mutex_);
+  Remember(fact, offset);
+}
+
+void OffsetFences::RecordGiven(const QueueKey& queue, uint64_t connection, int64_t offset) {
+  if (!provisional_.load()) return;
+  const OffsetKey key{{}, queue.topic, queue.queue_id};
+  const MutexLock lock(mutex_);
+  if (offset > Recall(KeyOf(Fact::kFence, key)))
+    Remember(KeyOf(Fact::kGivenToConnection, key, connection), offset);
+}
+
+int64_t OffsetFences::Recall(uint64_t fact) const {
+  const auto found = facts_.find(fact);
+  return found == facts_.end() ? 0 : found->second;
+}
+
+void OffsetFences::Remember(uint64_t fact, int64_t at_least) {
+  if (!provisional_.load()) return;
+  int64_t& value = facts_[fact];
+  value = std::max(value, at_least);
+  if (facts_.size() <= facts_max_) return;
+  // With an incomplete record, the fences would stop consumers that are right.
+  provisional_.store(false);
+  facts_ = decltype(facts_)();
 }
 
 }  // namespace orbitmq::broker

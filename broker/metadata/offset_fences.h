@@ -24,6 +24,10 @@ namespace orbitmq::broker {
 // passed it. Consumers without a committed offset, such as broadcasting ones, are unknown until they return,
 // so each queue has a fence for them during the master's first kReturnPeriod.
 //
+// An empty directory or a snapshot does not show that messages are missing. A master therefore also has
+// provisional fences, in memory, where the queues ended when it began to serve. They stop only a consumer
+// whose offset this master cannot have given out, and so leave new groups, seeks and reconnections alone.
+//
 // Threads: any; one leaf lock.
 class OffsetFences final {
  public:
@@ -57,22 +61,51 @@ class OffsetFences final {
   void RestoreQueueFences(const proto::ConsumerOffsetSerializeWrapper& from);
   void RemoveTopic(std::string_view topic);
 
-  // Call when the broker opens to clients as the master. Starts the return period after Set.
-  void BeginServing();
+  // Call when the broker opens to clients as the master. Starts the return period after Set. Takes the
+  // provisional fences after Set, and if nothing shows that the log has all that consumers have read.
+  enum class Log : bool { kComplete, kUnverified };
+  void BeginServing(store::MessageStore& store, Log log);
+  // Call when the broker becomes a slave.
+  void DropProvisionalFences();
 
-  // Returns `offset`, or the fence if the connection cannot commit that far.
+  // What a connection's heartbeats say about it.
+  struct Member {
+    uint64_t identity = 0;  // A hash that outlasts a reconnection.
+    bool broadcasts = false;
+  };
+  struct Consumer {
+    uint64_t connection = 0;
+    // The offset comes from a broker. Otherwise the application may have chosen it, and no provisional fence
+    // applies.
+    bool follows_broker = false;
+    std::function<std::optional<Member>()> find_member;
+  };
+  // Returns `offset`, or the fence if the consumer cannot commit that far.
+  int64_t LimitCommit(const OffsetKey& key, int64_t offset, const Consumer& consumer,
+                      store::QueueReader& queues);
   int64_t LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection);
 
   struct Pull {
     int64_t offset = 0;
-    uint64_t connection = 0;
     bool waits = false;  // Consumers use long polling; tools that browse a queue do not.
     bool at_slave = false;
   };
   // Returns the fence if the pull must go back.
-  std::optional<int64_t> CheckPull(const OffsetKey& key, const Pull& pull, store::QueueReader& queues);
+  std::optional<int64_t> CheckPull(const OffsetKey& key, const Pull& pull, const Consumer& consumer,
+                                   store::QueueReader& queues);
+  // Call with each offset that a response gives out: to a group, or to a connection that names no group.
+  void RecordGiven(const OffsetKey& key, int64_t offset);
+  void RecordGiven(const QueueKey& queue, uint64_t connection, int64_t offset);
 
  private:
+  // A consumer's request to pull from an offset or to commit it.
+  enum class Use : uint8_t { kCommit, kPull, kWaitingPull };
+  std::optional<int64_t> CheckSavedFence(const OffsetKey& key, const Pull& pull, uint64_t connection,
+                                         store::QueueReader& queues);
+  std::optional<int64_t> CheckProvisionalFence(const OffsetKey& key, int64_t offset, Use use,
+                                               const Consumer& consumer, store::QueueReader& queues);
+  int64_t Recall(uint64_t fact) const ORBITMQ_REQUIRES(mutex_);
+  void Remember(uint64_t fact, int64_t at_least) ORBITMQ_REQUIRES(mutex_);
   void StartReturnPeriod();
   void SetPeriodEnd(int64_t until_ms);
   bool InReturnPeriod() const;
@@ -90,6 +123,10 @@ class OffsetFences final {
   // How often a fence was reported, by the hash of connection, group and queue; kReportsMax once it is
   // passed.
   std::unordered_map<uint64_t, int> reports_ ORBITMQ_GUARDED_BY(mutex_);
+  std::atomic<bool> provisional_{false};
+  // The provisional fences, and what has happened since they were taken. See Fact.
+  std::unordered_map<uint64_t, int64_t> facts_ ORBITMQ_GUARDED_BY(mutex_);
+  size_t facts_max_ ORBITMQ_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace orbitmq::broker

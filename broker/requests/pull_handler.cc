@@ -2,9 +2,11 @@
 #include "broker/requests/pull_handler.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "broker/config/limits.h"
+#include "broker/requests/fenced_consumer.h"
 #include "broker/standby/standby_rules.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
@@ -42,6 +44,13 @@ bool SplitsBatches(const proto::CommandView& request) {
   constexpr int32_t kVersion5 = 413;
   return request.version >= kVersion5 &&
          (request.language == proto::Language::kJava || request.language == proto::Language::kCpp);
+}
+
+// Push and lite pull consumers get their offsets from the broker. Tools and applications that choose their
+// own have no heartbeat to register a subscription, or do not rely on it.
+bool FollowsBroker(const proto::CommandView& request, int32_t sys_flag) {
+  return (sys_flag & pull_flag::kSubscription) == 0 || (sys_flag & pull_flag::kLitePull) != 0 ||
+         request.code == proto::RequestCode::kLitePullMessage;
 }
 
 // The records of a batch are adjacent in the log. The connection would copy small pieces, but not their
@@ -162,14 +171,16 @@ void PullHandler::Handle(net::ServerRequest request) {
   if (const auto reset = deps_.offsets.ReportReset(key, header.queue_offset, commit))
     return RespondWithReset(std::move(job), *reset);
   OffsetFences& fences = deps_.offsets.fences();
+  const FencedConsumer sender{deps_.clients, key, job.read.peer};
+  const OffsetFences::Consumer consumer{job.read.peer, FollowsBroker(job.request.command(), header.sys_flag),
+                                        std::cref(sender)};
   if (commit) {
-    const int64_t offset = fences.LimitCommit(key, *commit, job.read.peer);
+    const int64_t offset = fences.LimitCommit(key, *commit, consumer, deps_.queues);
     // The consumer sees the errors on its explicit commits.
     (void)deps_.offsets.CommitWithinQueue(key, offset, job.request.holder(), deps_.queues);
   }
-  const OffsetFences::Pull pull{header.queue_offset, job.read.peer, job.may_wait,
-                                options->broker_id != kMasterId};
-  if (const auto fence = fences.CheckPull(key, pull, deps_.queues))
+  const OffsetFences::Pull pull{header.queue_offset, job.may_wait, options->broker_id != kMasterId};
+  if (const auto fence = fences.CheckPull(key, pull, consumer, deps_.queues))
     return RespondWithFence(std::move(job), {*fence});
   Read(std::move(job));
 }
@@ -446,6 +457,8 @@ void PullHandler::Respond(PullJob job, store::QueueSlice slice, const Decision& 
   const OffsetKey key{job.group, job.read.queue.topic, job.read.queue.queue_id};
   header.orbitmq_gaps = deps_.offsets.RecordGaps(key, slice, job.read.offset, job.request.holder());
   deps_.offsets.RecordPull(key, job.read.offset, slice.next_begin.value, job.request.holder());
+  deps_.offsets.fences().RecordGiven(key, slice.next_begin.value);
+  if (job.from_sdk()) header.orbitmq_time = deps_.env.clock().WallMillis();
   if (slice.record_count > 0) {
     deps_.stats.RecordGet(
         job.read.queue.topic, job.group,
@@ -475,8 +488,7 @@ void PullHandler::RespondWithFence(PullJob job, QueueOffset fence) {
   header.group_sys_flag = job.group_sys_flag;
   // After PULL_OFFSET_MOVED, Apache's clients discard unprocessed messages, and only a committed offset leads
   // back to those. They also follow the offset in an empty response, which the SDK never does backwards.
-  const bool is_sdk = job.read.whole_batches && job.request.command().language == proto::Language::kCpp;
-  const bool moves = committed || is_sdk || job.read.offset > range.max.value;
+  const bool moves = committed || job.from_sdk() || job.read.offset > range.max.value;
   net::ReplyTyped(job.request, moves ? ResponseCode::kPullOffsetMoved : ResponseCode::kPullRetryImmediately,
                   header, std::string(StatusName(ReadStatus::kOffsetOverflowBadly)), {});
 }

@@ -51,6 +51,10 @@ class PullHandler final {
   using Header = proto::PullMessageRequestHeaderView;
   // A pull in progress, with everything needed from its request while it is parked.
   struct PullJob {
+    bool from_sdk() const {
+      return read.whole_batches && request.command().language == proto::Language::kCpp;
+    }
+
     net::ServerRequest request;
     QueueRead read;
     std::string group;

@@ -187,6 +187,7 @@ void AssignedQueues::Add(ConsumerQueueOptions added) {
   added.serial = next_serial_++;
   if (const auto left = saved_offsets_.extract(added.queue); !left.empty() && !added.begin_offset) {
     added.begin_offset = left.mapped();
+    if (const auto& file = options().offset_file) added.begin_time = file->ReadAt(added.queue, left.mapped());
   }
   if (const auto moved = generations_.find(added.queue); moved != generations_.end())
     added.generation = moved->second;
@@ -280,7 +281,7 @@ void AssignedQueues::OnUnsubscribed(const std::string& topic) {
   if (options().offset_file) options().offset_file->RemoveTopic(topic);
 }
 
-void AssignedQueues::CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) {
+void AssignedQueues::CommitLocally(const MessageQueue& queue, StoredOffset offset, Completion<Done> done) {
   if (!options().offset_file || SubscriptionOf(queue.topic) == nullptr) {
     if (done) done(Done{});
     return;

@@ -79,7 +79,7 @@ class AssignedQueues final : public ConsumerQueueOwner {
   void OnRequestFailed(const Status& error) override;
   void OnPulled(ConsumerQueue& queue, std::vector<ReceivedMessage> messages) override;
   void OnGap(const MessageQueue& queue, int64_t offset, int64_t count) override;
-  void CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) override;
+  void CommitLocally(const MessageQueue& queue, StoredOffset offset, Completion<Done> done) override;
   void OnOffsetMoved(ConsumerQueue& queue) override;
 
  private:

@@ -54,6 +54,8 @@ ConsumerQueue::ConsumerQueue(ConsumerQueueOwner& owner, ConsumerQueueOptions opt
 void ConsumerQueue::Start() {
   offset_rejected_ = options_.offset_moved;
   if (options_.offset_moved) backoff_until_ = owner_.instance().Now() + kErrorDelay;
+  read_at_ = options_.begin_time;
+  if (options_.begin_time) return ResolveStartOffset();
   if (options_.begin_offset)
     return OnStartOffsetResolved(*options_.begin_offset, CommitPoint::Start::kGroupOffset);
   const Duration delay = taken_over() ? kTakeoverDelay : Duration::zero();
@@ -127,8 +129,10 @@ void ConsumerQueue::ResolveDefaultStartOffset() {
   Completion<int64_t> done = [weak = weak_from_this()](Result<int64_t> offset) {
     const auto self = weak.lock();
     if (!self || self->dropped() || self->start_offset_resolved()) return;
+    if (offset.ok() && self->options_.begin_offset) offset = std::min(*offset, *self->options_.begin_offset);
     self->OnStartOffsetResolved(offset, CommitPoint::Start::kNewGroup);
   };
+  if (read_at_) return SearchOffset(broker->endpoint, *read_at_ + Millis(1), std::move(done));
   net::BrokerStub& stub = owner_.instance().broker();
   const bool last = !retry_topic && from == ConsumeFrom::kLastOffset;
   const StartPosition position = last ? owner_.StartPositionOf(queue()) : StartPosition{};
@@ -191,6 +195,7 @@ void ConsumerQueue::BeginReading(int64_t offset) {
 
 void ConsumerQueue::Seek(int64_t offset) {
   commit_.OnSeek();
+  read_at_.reset();
   // Pulls also carry commits, so the broker's offset may be ahead of the last confirmed commit.
   InvalidateCommit();
   BeginReading(offset);
@@ -204,6 +209,7 @@ void ConsumerQueue::Follow(OffsetMove move) {
                      {"requested", window_->next_read_offset()},
                      {"new_offset", resume}});
   InvalidateCommit();
+  read_at_.reset();
   next_pull_broker_id_ = kMasterId;  // Only a pull from the master ends a pending reset.
   RestartWindow(resume);
   owner_.OnOffsetMoved(*this);
@@ -265,7 +271,7 @@ proto::PullMessageRequestHeader ConsumerQueue::PullHeader(const TopicSubscriptio
   header.queue_offset = window_->next_read_offset();
   header.max_msg_nums = 1;
   if (!owner_.in_group()) {
-    header.sys_flag |= pull_flag::kSubscription;
+    header.sys_flag |= pull_flag::kSubscription | pull_flag::kLitePull;
     header.subscription = subscription.data.sub_string;
   }
   header.sub_version = subscription.data.sub_version;
@@ -370,6 +376,8 @@ void ConsumerQueue::OnPullReply(const Result<net::PullReply>& reply) {
   const bool rejected = reply->status == net::PullStatus::kOffsetIllegal;
   if (offset_rejected_ && rejected) backoff_until_ = owner_.instance().Now() + kErrorDelay;
   offset_rejected_ = rejected;
+  if (const auto time = reply->header.orbitmq_time)
+    read_at_ = std::max(read_at_, std::optional(FromEpochMillis(*time)));
   switch (reply->status) {
     case net::PullStatus::kFound:
       return OnMessagesFound(*reply);
@@ -437,6 +445,7 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
   fresh.reserve(pulled.messages.size());
   for (ReceivedMessage& message : pulled.messages) {
     decoded_up_to = std::max(decoded_up_to, message.queue_offset() + 1);
+    if (read_at_) read_at_ = std::max(*read_at_, message.store_time());  // The broker's clock may go back.
     const std::string_view properties = ReceivedRep::Of(message).view.properties;
     if (filter != nullptr && !filter->MatchesProperties(properties)) continue;
     if (window_->Put(message)) fresh.push_back(std::move(message));
@@ -530,7 +539,8 @@ void ConsumerQueue::Persist(Completion<Done> done) {
   };
   const std::optional<int64_t> commit = commit_.ToCommit();
   if (!commit) return complete(done, Done{});
-  if (!clustering()) return owner_.CommitLocally(queue(), *commit, std::move(done));
+  const std::optional<WallTime> read_at = HasPulled(*commit) ? read_at_ : std::nullopt;
+  if (!clustering()) return owner_.CommitLocally(queue(), {*commit, read_at}, std::move(done));
   const auto broker = owner_.instance().routes().FindReplica(queue().broker_name, kMasterId);
   if (!broker)
     return complete(done, Status(StatusCode::kUnavailable, "no known address for the queue's broker"));
@@ -559,6 +569,7 @@ void ConsumerQueue::SendCommit(const Endpoint& broker, Completion<Done> done) {
   header.queue_id = queue().queue_id;
   header.commit_offset = commit;
   header.orbitmq_within_queue = true;
+  header.orbitmq_pulled = HasPulled(commit);
   header.rpc.bname = queue().broker_name;
   auto on_response = [weak = weak_from_this(), commit, broker, sent_in = generation(),
                       done = std::move(done)](Result<Done> result) mutable {

@@ -13,6 +13,7 @@
 #include "client/group/commit_point.h"
 #include "client/group/consumer_options.h"
 #include "client/group/fetch_budget.h"
+#include "client/group/offset_file.h"
 #include "client/group/process_queue.h"
 #include "client/group/pull_size.h"
 #include "client/group/queue_claim.h"
@@ -69,7 +70,7 @@ class ConsumerQueueOwner {
   // Called when the queue skips `count` messages from `offset` on, because they cannot be delivered.
   virtual void OnGap(const MessageQueue& queue, int64_t offset, int64_t count) = 0;
   // Commits the offset of a broadcasting member, which does not use the broker. `done` is optional.
-  virtual void CommitLocally(const MessageQueue& queue, int64_t offset, Completion<Done> done) = 0;
+  virtual void CommitLocally(const MessageQueue& queue, StoredOffset offset, Completion<Done> done) = 0;
   // Called when the queue has followed an OffsetMove and cleared its window. Must call Persist, and may drop
   // the queue.
   virtual void OnOffsetMoved(ConsumerQueue& queue) = 0;
@@ -79,6 +80,7 @@ struct ConsumerQueueOptions {
   MessageQueue queue;
   uint64_t serial = 0;                    // Unique within the consumer; starts at 1.
   std::optional<int64_t> begin_offset{};  // If set, the broker is not queried for the start offset.
+  std::optional<WallTime> begin_time{};   // Except to verify it. See StoredOffset::read_at.
   bool taken_over = false;                // Another member owned the queue recently and may still commit.
   bool offset_moved = false;              // Replaces a queue whose offset the broker has moved.
   uint64_t generation = 0;  // The CommitPoint::generation() that the consumer had reached in this queue.
@@ -200,6 +202,8 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   void OnMessagesFound(const net::PullReply& reply);
   void OnPullFailed(const Status& error);
   void OnUndecodable(std::string_view record, const Status& error);
+  // False for an offset that the application has chosen ahead of the messages.
+  bool HasPulled(int64_t offset) const { return window_ && offset <= window_->next_read_offset(); }
   bool clustering() const { return owner_.options().model == MessageModel::kClustering; }
 
   ConsumerQueueOwner& owner_;
@@ -209,6 +213,7 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   CommitPoint commit_;
   const std::shared_ptr<QueueClaim> claim_;
   std::optional<int64_t> start_not_before_;
+  std::optional<WallTime> read_at_;  // Of the read offset. See StoredOffset.
   FetchBudget::Usage usage_;
   PullSize pull_size_{owner_.options()};
   int32_t requested_count_ = 0;  // The maxMsgNums of the last pull.

@@ -21,6 +21,10 @@ constexpr uint64_t kOffsetFileBytesMax = uint64_t{64} << 20;
 // Otherwise an instance that is gone for good would make the others repeat its backlog at every start.
 constexpr std::chrono::hours kAbandonedAfter{24};
 
+std::string ReadAtKeyOf(const MessageQueue& queue) {
+  return StrCat(queue.topic, "@", queue.broker_name, "@", queue.queue_id);
+}
+
 Result<WallTime> ModificationTimeOf(FileSystem& files, const std::string& path) {
   const auto entries = files.List(DirectoryOf(path));
   if (!entries.ok()) return entries.status();
@@ -141,6 +145,11 @@ void OffsetFile::RewindTo(const OffsetFile& other) {
     }
   }
   changed_ = changed_ || lowest != offsets_;
+  for (const auto& [key, time_ms] : other.read_at_ms_) {
+    if (const auto own = read_at_ms_.find(key); own != read_at_ms_.end() && own->second <= time_ms) continue;
+    read_at_ms_[key] = time_ms;
+    changed_ = true;
+  }
   offsets_ = std::move(lowest);
   last_modified_ = std::min(last_modified_, other.last_modified_);
 }
@@ -164,13 +173,13 @@ Status OffsetFile::Load(Logger& log) {
   lock_ = *std::move(lock);
   const auto version = LoadFileWithBackup(
       files, log, {.path = path_, .bytes_max = kOffsetFileBytesMax}, [this](std::string_view text) {
-        // The file has the same format as ResetOffsetBody.
-        auto body = proto::DecodeBody<proto::ResetOffsetBody>(text);
+        auto body = proto::DecodeBody<proto::OffsetFileBody>(text);
         if (!body.ok()) return Status(StatusCode::kCorrupt, body.status().text());
         // Do not overwrite an unrelated JSON file.
         if (text.find("\"offsetTable\"") == std::string_view::npos)
           return Status(StatusCode::kCorrupt, "missing offsetTable");
         offsets_ = std::move(body->offset_table);
+        if (body->orbitmq_read_at) read_at_ms_ = *std::move(body->orbitmq_read_at);
         // The Java client uses a negative offset for "no offset".
         std::erase_if(offsets_, [](const auto& entry) { return entry.second < 0; });
         return Status();
@@ -185,14 +194,30 @@ Status OffsetFile::Load(Logger& log) {
   return writable.ok() ? files.Remove(path_ + ".tmp") : writable;
 }
 
-std::string OffsetFile::Text() const { return proto::EncodeBody(proto::ResetOffsetBody{offsets_}); }
+std::string OffsetFile::Text() const {
+  return proto::EncodeBody(
+      proto::OffsetFileBody{offsets_, read_at_ms_.empty() ? std::nullopt : std::optional(read_at_ms_)});
+}
 
-void OffsetFile::Commit(const MessageQueue& queue, int64_t offset, Completion<Done> done) {
+std::optional<WallTime> OffsetFile::ReadAt(const MessageQueue& queue, int64_t offset) const {
+  const auto stored = offsets_.find(queue);
+  const auto time = read_at_ms_.find(ReadAtKeyOf(queue));
+  if (stored == offsets_.end() || stored->second < offset || time == read_at_ms_.end()) return std::nullopt;
+  return FromEpochMillis(time->second);
+}
+
+void OffsetFile::Commit(const MessageQueue& queue, StoredOffset offset, Completion<Done> done) {
   DCHECK_ON(loop_);
   if (closed_) return done(Status(StatusCode::kFailedPrecondition, "the consumer is shut down"));
   int64_t& stored = offsets_.try_emplace(queue, -1).first->second;
-  if (stored != offset) changed_ = true;
-  stored = offset;
+  // An earlier time stays valid for the same offset, so an idle queue causes no writes.
+  const std::string key = ReadAtKeyOf(queue);
+  if (stored != offset.offset || (offset.read_at && !read_at_ms_.contains(key))) {
+    changed_ = true;
+    stored = offset.offset;
+    read_at_ms_.erase(key);
+    if (offset.read_at) read_at_ms_[key] = ToEpochMillis(*offset.read_at);
+  }
   if (!changed_ && !writing_) return done(Done{});
   (changed_ ? next_write_waiters_ : current_write_waiters_).push_back(std::move(done));
   if (writing_) return;
@@ -202,6 +227,8 @@ void OffsetFile::Commit(const MessageQueue& queue, int64_t offset, Completion<Do
 }
 
 void OffsetFile::RemoveTopic(const std::string& topic) {
+  std::erase_if(read_at_ms_,
+                [prefix = topic + "@"](const auto& entry) { return entry.first.starts_with(prefix); });
   if (std::erase_if(offsets_, [&topic](const auto& entry) { return entry.first.topic == topic; }) > 0)
     changed_ = true;
 }

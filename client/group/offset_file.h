@@ -17,6 +17,13 @@
 
 namespace orbitmq::client {
 
+struct StoredOffset {
+  int64_t offset = 0;
+  // A time on the broker's clock by which it had stored all messages below the offset. If a later message is
+  // there, the store has gone back and reused the offsets from that message on (decision 0182).
+  std::optional<WallTime> read_at{};
+};
+
 // Stores the offsets of a broadcasting consumer in the JSON format of Java's LocalFileOffsetStore. The
 // interop suite "ordered" verifies that each client can read the other's file.
 //
@@ -45,10 +52,12 @@ class OffsetFile final : public std::enable_shared_from_this<OffsetFile> {
   OffsetFile(ClientRuntime& runtime, std::string path);
 
   const std::map<MessageQueue, int64_t>& offsets() const { return offsets_; }
+  // The StoredOffset::read_at that is valid for `offset`, if the file has one.
+  std::optional<WallTime> ReadAt(const MessageQueue& queue, int64_t offset) const;
   // When a previous consumer last wrote the file, or nullopt for a new file.
   std::optional<WallTime> last_modified() const { return last_modified_; }
   // Calls `done` when the offset is on disk, or with the I/O error. The next commit retries a failed write.
-  void Commit(const MessageQueue& queue, int64_t offset, Completion<Done> done);
+  void Commit(const MessageQueue& queue, StoredOffset offset, Completion<Done> done);
   // Omits this topic's queues from the next write.
   void RemoveTopic(const std::string& topic);
   // Releases the file lock as soon as no write is in progress. Returns OK if the latest commits are on disk.
@@ -72,6 +81,7 @@ class OffsetFile final : public std::enable_shared_from_this<OffsetFile> {
   Executor& loop_;
   const std::string path_;
   std::map<MessageQueue, int64_t> offsets_;
+  std::map<std::string, int64_t> read_at_ms_;  // For some of offsets_.
   std::optional<WallTime> last_modified_;
   bool changed_ = false;  // Modified since the last write started.
   bool writing_ = false;

@@ -111,11 +111,14 @@ struct PullMessageResponseHeader {
   std::optional<int32_t> group_sys_flag{};
   std::optional<int32_t> forbidden_type{};
   std::optional<std::string> orbitmq_gaps{};  // OrbitMQ extension: see bodies/groups/gap_list.h.
+  // OrbitMQ extension: the broker's clock. The messages below next_begin_offset were stored by then.
+  std::optional<int64_t> orbitmq_time{};
   ORBITMQ_FIELDS(PullMessageResponseHeader, ORBITMQ_REQUIRED(suggest_which_broker_id),
                  ORBITMQ_REQUIRED(next_begin_offset), ORBITMQ_REQUIRED(min_offset),
                  ORBITMQ_REQUIRED(max_offset), ORBITMQ_OPTIONAL(offset_delta),
                  ORBITMQ_OPTIONAL(topic_sys_flag), ORBITMQ_OPTIONAL(group_sys_flag),
-                 ORBITMQ_OPTIONAL(forbidden_type), ORBITMQ_OPTIONAL(orbitmq_gaps))
+                 ORBITMQ_OPTIONAL(forbidden_type), ORBITMQ_OPTIONAL(orbitmq_gaps),
+                 ORBITMQ_OPTIONAL(orbitmq_time))
 };
 
 struct ConsumerSendMsgBackRequestHeader {

@@ -34,10 +34,13 @@ struct UpdateConsumerOffsetRequestHeader {
   int64_t commit_offset = 0;
   // OrbitMQ extension: fail if the offset is beyond the end of the queue. Apache's broker ignores it.
   std::optional<bool> orbitmq_within_queue{};
+  // OrbitMQ extension: the client has pulled up to the offset, which may thus be from a store that is gone.
+  std::optional<bool> orbitmq_pulled{};
   TopicRequestHeader rpc{};
   ORBITMQ_FIELDS(UpdateConsumerOffsetRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_REQUIRED(topic),
                  ORBITMQ_REQUIRED(queue_id), ORBITMQ_REQUIRED(commit_offset),
-                 ORBITMQ_OPTIONAL(orbitmq_within_queue), ORBITMQ_INHERITED(rpc))
+                 ORBITMQ_OPTIONAL(orbitmq_within_queue), ORBITMQ_OPTIONAL(orbitmq_pulled),
+                 ORBITMQ_INHERITED(rpc))
 };
 
 struct SearchOffsetRequestHeader {

@@ -14,6 +14,7 @@ Result<ConsumerOffsetSerializeWrapper> DecodeBody(std::string_view json) {
 
 ORBITMQ_BODY_CODEC(DelayOffsetSerializeWrapper)
 ORBITMQ_BODY_CODEC(TimerMetricsSerializeWrapper)
+ORBITMQ_BODY_CODEC(OffsetFileBody)
 ORBITMQ_BODY_CODEC(ResetOffsetBody)
 ORBITMQ_BODY_CODEC(ResetOffsetBodyForC)
 ORBITMQ_BODY_CODEC(GetConsumerStatusBody)

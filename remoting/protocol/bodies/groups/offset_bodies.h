@@ -89,6 +89,14 @@ struct ResetOffsetBody {
   ORBITMQ_FIELDS(ResetOffsetBody, ORBITMQ_OPTIONAL(offset_table))
 };
 
+// The file of a broadcasting consumer.
+struct OffsetFileBody {
+  std::map<MessageQueue, int64_t> offset_table{};
+  // OrbitMQ extension, in epoch milliseconds by "topic@broker@queue id". Java's client ignores it.
+  std::optional<std::map<std::string, int64_t>> orbitmq_read_at{};
+  ORBITMQ_FIELDS(OffsetFileBody, ORBITMQ_OPTIONAL(offset_table), ORBITMQ_OPTIONAL(orbitmq_read_at))
+};
+
 struct MessageQueueForC {
   std::string broker_name{};
   int64_t offset = 0;
