@@ -17,9 +17,12 @@ struct QueryConsumerOffsetRequestHeader {
   std::string topic{};
   int32_t queue_id = 0;
   std::optional<bool> set_zero_if_not_found{};
+  // OrbitMQ extension, set by a consumer: whether it would start at the end if its group had no offset.
+  std::optional<bool> orbitmq_from_last{};
   TopicRequestHeader rpc{};
   ORBITMQ_FIELDS(QueryConsumerOffsetRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_REQUIRED(topic),
-                 ORBITMQ_REQUIRED(queue_id), ORBITMQ_OPTIONAL(set_zero_if_not_found), ORBITMQ_INHERITED(rpc))
+                 ORBITMQ_REQUIRED(queue_id), ORBITMQ_OPTIONAL(set_zero_if_not_found),
+                 ORBITMQ_OPTIONAL(orbitmq_from_last), ORBITMQ_INHERITED(rpc))
 };
 
 struct QueryConsumerOffsetResponseHeader {
