@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/group/filter_errors.h"
+#include "client/group/queue_headers.h"
 #include "client/message/received_rep.h"
 #include "client/runtime/light_queue.h"
 #include "common/base/injected_bug.h"
@@ -78,11 +79,8 @@ void ConsumerQueue::ScheduleRetry(Duration delay) {
 }
 
 proto::QueryConsumerOffsetRequestHeader ConsumerQueue::OffsetQueryHeader() const {
-  proto::QueryConsumerOffsetRequestHeader header;
-  header.consumer_group = owner_.options().group;
-  header.topic = queue().topic;
-  header.queue_id = queue().queue_id;
-  header.rpc.bname = queue().broker_name;
+  auto header = GroupQueueHeader<proto::QueryConsumerOffsetRequestHeader>(owner_.options().group, queue());
+  header.orbitmq_from_last = owner_.options().consume_from == ConsumeFrom::kLastOffset;
   return header;
 }
 
@@ -126,11 +124,20 @@ void ConsumerQueue::ResolveDefaultStartOffset() {
   if (!broker) return ScheduleRetry(kErrorDelay);
   const bool retry_topic = IsRetryTopic(queue().topic);
   const ConsumeFrom from = owner_.options().consume_from;
-  Completion<int64_t> done = [weak = weak_from_this()](Result<int64_t> offset) {
+  // After a crash, these positions would resolve to a later offset. A failed commit is repeated like others.
+  const bool commits = clustering() && !retry_topic && from != ConsumeFrom::kFirstOffset;
+  Completion<int64_t> done = [weak = weak_from_this(), commits,
+                              at = broker->endpoint](Result<int64_t> offset) {
     const auto self = weak.lock();
     if (!self || self->dropped() || self->start_offset_resolved()) return;
     if (offset.ok() && self->options_.begin_offset) offset = std::min(*offset, *self->options_.begin_offset);
-    self->OnStartOffsetResolved(offset, CommitPoint::Start::kNewGroup);
+    auto begin = [weak, offset](const Result<Done>&) {
+      if (const auto alive = weak.lock(); alive && !alive->dropped() && !alive->start_offset_resolved())
+        alive->OnStartOffsetResolved(offset, CommitPoint::Start::kNewGroup);
+    };
+    if (!commits || !offset.ok() || *offset < 0 || self->commit_.ToCommit()) return begin(Done{});
+    const auto header = ConsumerCommitHeader(self->owner_.options().group, self->queue(), *offset);
+    self->owner_.instance().broker().UpdateConsumerOffset(at, header, kOffsetTimeout, std::move(begin));
   };
   if (read_at_) return SearchOffset(broker->endpoint, *read_at_ + Millis(1), std::move(done));
   net::BrokerStub& stub = owner_.instance().broker();
@@ -563,14 +570,8 @@ void ConsumerQueue::CommitUnlessTakenOver(const Endpoint& broker, Completion<Don
 
 void ConsumerQueue::SendCommit(const Endpoint& broker, Completion<Done> done) {
   const int64_t commit = *commit_.ToCommit();
-  proto::UpdateConsumerOffsetRequestHeader header;
-  header.consumer_group = owner_.options().group;
-  header.topic = queue().topic;
-  header.queue_id = queue().queue_id;
-  header.commit_offset = commit;
-  header.orbitmq_within_queue = true;
+  auto header = ConsumerCommitHeader(owner_.options().group, queue(), commit);
   header.orbitmq_pulled = HasPulled(commit);
-  header.rpc.bname = queue().broker_name;
   auto on_response = [weak = weak_from_this(), commit, broker, sent_in = generation(),
                       done = std::move(done)](Result<Done> result) mutable {
     const auto self = weak.lock();
