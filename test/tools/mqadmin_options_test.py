@@ -104,6 +104,8 @@ def unspecified_settings_are_preserved(fixture):
     assert "perm=RW-" in output and "order=true" in output, output
     output = fixture.run(*update, "-r", "5", "--java-defaults").stdout
     assert "readQueueNums=5, writeQueueNums=8, perm=RW-" in output and "order=false" in output, output
+    assert "readQueueNums=16, writeQueueNums=16" in fixture.run(*update, "-w", "16").stdout
+    assert "all 16 write queues of Kept" in fixture.run(*update, "-r", "4").stderr
 
 
 if __name__ == "__main__":

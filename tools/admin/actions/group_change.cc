@@ -24,6 +24,9 @@ proto::SubscriptionGroupConfig WithGroupUpdate(const GroupUpdate& update,
                                                proto::SubscriptionGroupConfig group) {
   group.consume_enable = update.consume_enable.value_or(group.consume_enable);
   group.consume_from_min_enable = update.consume_from_min_enable.value_or(group.consume_from_min_enable);
+  // Brokers ignore that flag, because Apache's clients and brokers set it by default.
+  if (update.consume_from_min_enable)
+    group.orbitmq_start = proto::GroupStart{.from_min = *update.consume_from_min_enable};
   group.consume_broadcast_enable = update.consume_broadcast_enable.value_or(group.consume_broadcast_enable);
   group.consume_message_orderly = update.consume_message_orderly.value_or(group.consume_message_orderly);
   group.retry_queue_nums = update.retry_queue_nums.value_or(group.retry_queue_nums);
@@ -81,12 +84,13 @@ Result<std::vector<proto::SubscriptionGroupConfig>> ApplyGroupUpdate(Cluster& cl
     const auto known = update.from_defaults ? Result<proto::SubscriptionGroupConfig>(defaults)
                                             : GroupAt(cluster, broker, defaults);
     if (!known.ok()) return known.status();
-    const proto::SubscriptionGroupConfig group = WithGroupUpdate(update, *known);
+    proto::SubscriptionGroupConfig group = WithGroupUpdate(update, *known);
     const auto set =
         cluster.Change(StrCat("set group ", GroupText(group)), &net::AdminStub::UpdateGroup, broker, group);
     if (!set.ok()) return set.status();
     cluster.observer().ReportSuccess(StrCat("create subscription group to ", broker.ToString(), " success."));
-    changed.push_back(group);
+    group.orbitmq_start.reset();
+    changed.push_back(std::move(group));
     return {};
   });
   if (Status status = outcomes.status(); !status.ok()) return status;

@@ -244,6 +244,15 @@ Result<ChangedTopics> ApplyTopicUpdate(Cluster& cluster, const std::vector<Endpo
     if (!*known && !groups->ok()) return groups->status();
     proto::TopicConfig topic = WithTopicUpdate(update, known->value_or(defaults));
     topic.topic_name = update.topic;
+    if (!update.from_defaults && topic.read_queue_nums >= 0 &&
+        topic.read_queue_nums < topic.write_queue_nums) {
+      topic.read_queue_nums = topic.write_queue_nums;
+      if (update.read_queues) {
+        cluster.observer().Warn(StrCat("all ", topic.write_queue_nums, " write queues of ", update.topic,
+                                       " at ", broker.ToString(),
+                                       " stay readable; to remove queues, lower -w too"));
+      }
+    }
     if (!warned && MovesLiteTopics(cluster, *known, topic)) {
       warned = true;
       cluster.observer().Warn(StrCat(
