@@ -488,7 +488,7 @@ choose_format_level() {
     read -r format_level <"$dir/first-start" || true
   fi
   for member in "${members[@]}"; do
-    written=$(option_of "$(options_file "$member")" initialFormatLevel)
+    written=$(option_of "$(options_file "$member")" initialFormatLevel) || continue
     if [[ $written =~ ^[0-9]$ ]] && [ "$written" -lt "$lowest" ]; then lowest=$written; fi
   done
   : "${format_level:=$lowest}"
