@@ -65,7 +65,7 @@ class GapLedger final {
   // has reported them. They still count when the group skips them, in case it has not.
   void Inherit(const Reader& reader, int64_t committed);
 
-  // Returns the gaps of CountPopped that no consumer of the group and topic has been told of (proto::Gap).
+  // Returns the gaps of CountPopped that are yet to be reported to a consumer of the topic (proto::Gap).
   std::optional<std::string> TakeNotices(const std::string& group, const std::string& topic);
   // What has been counted since the last call.
   std::map<Cause, Counts> TakeRecent();
