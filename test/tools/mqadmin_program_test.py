@@ -8,6 +8,7 @@ usage: mqadmin_program_test.py BIN_DIR [CASE...]
 import json
 import re
 import signal
+import socket
 import subprocess
 import sys
 import threading
@@ -316,6 +317,39 @@ def group_resumes_at_committed_offset(fixture):
     assert sorted(map(int, first + second)) == list(range(100)), (first, second)
     assert fixture.run(*args, "-e").stdout == ""
     assert fixture.json("consumerProgress", "-g", "reader", "-t", topic)["lag"] == 0
+
+
+@case
+def group_commits_only_what_its_reader_has_used(fixture):
+    big, small = fixture.topic("Piped", queues=4), fixture.topic("PipedFew", queues=1)
+    sizes = {big: 1000, small: 6}
+    for topic, size in sizes.items():
+        fixture.run("produce", "-t", topic, input="".join(f"{number}\n" for number in range(size)))
+
+    def committed(topic, group):
+        unread = fixture.run("consume", "-t", topic, "-g", group, "-e", "--dry-run").stdout
+        return sizes[topic] - unread.count("\n")
+
+    for number, (topic, rest, expected) in enumerate((
+            (big, "-e | head -5", 0), (big, "| head -5", 0), (big, "-e --json | head -5", 0),
+            (big, "-e | head -200", 128), (big, "-e | true", 0), (small, "-e | head -5", 0),
+            (small, "-e | { sleep 1; head -5; sleep 1; }", 0), (small, "-e | { read -r line; }", 0),
+            (small, "-e | head -6", 6), (small, "-c 1 | { read -r line; }", 1), (big, "-e | cat", 1000),
+            (small, "-e | { sleep 3; cat; }", 6), (big, "-e --json | cat", 1000), (big, "-e >piped", 1000))):
+        line = f"{fixture.binaries}/mqadmin consume -t {topic} -g piped{number} {rest}"
+        proc = subprocess.run(["bash", "-c", line], capture_output=True, text=True, timeout=TIMEOUT,
+                              check=False, env=fixture.environment, cwd=fixture.workdir)
+        assert committed(topic, f"piped{number}") == expected, (rest, proc.stderr)
+        assert "cat" not in rest or (proc.stdout.count("\n"), proc.stderr) == (expected, ""), (rest, proc)
+
+    for lines, expected in ((1, 0), (6, 6)):
+        ours, theirs = socket.socketpair()
+        command = [fixture.binaries / "mqadmin", "consume", "-t", small, "-g", f"socket{lines}", "-e"]
+        with subprocess.Popen(command, stdout=theirs, stderr=subprocess.DEVNULL, env=fixture.environment):
+            theirs.close()
+            with ours, ours.makefile() as output:
+                assert [output.readline() for _ in range(lines)] == [f"{n}\n" for n in range(lines)]
+        assert committed(small, f"socket{lines}") == expected, lines
 
 
 @case

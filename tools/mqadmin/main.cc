@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -79,6 +80,24 @@ bool InputReady(Millis wait) {
   return poll(&input, 1, static_cast<int>(wait.count())) != 0 && !StopRequested();
 }
 
+// Polls first, because the reader may take the rest and then exit.
+PipeState OutputPipeState() {
+  pollfd output = {.fd = STDOUT_FILENO, .events = 0, .revents = 0};
+  const bool closed = poll(&output, 1, 0) > 0;
+  int unread = 0;
+  if (ioctl(STDOUT_FILENO, FIONREAD, &unread) != 0 || unread == 0) return PipeState::kRead;
+  return closed ? PipeState::kAbandoned : PipeState::kUnread;
+}
+
+// Polls last, because a socket discards the unread output when its peer closes, and only reports an error.
+PipeState OutputSocketState() {
+  int unread = 0;
+  if (ioctl(STDOUT_FILENO, TIOCOUTQ, &unread) != 0) unread = 0;
+  pollfd output = {.fd = STDOUT_FILENO, .events = 0, .revents = 0};
+  if (poll(&output, 1, 0) > 0 && (output.revents & POLLERR) != 0) return PipeState::kAbandoned;
+  return unread == 0 ? PipeState::kRead : PipeState::kUnread;
+}
+
 size_t TerminalColumns() {
   winsize size = {};
   for (const int terminal : {STDOUT_FILENO, STDERR_FILENO}) {
@@ -129,6 +148,11 @@ ProcessEnvironment ReadProcessEnvironment() {
   process.interrupted = Interrupted;
   process.release_interrupts = ReleaseInterrupts;
   process.input_ready = InputReady;
+  if (struct stat output = {}; fstat(STDOUT_FILENO, &output) == 0) {
+    if (S_ISFIFO(output.st_mode)) process.output_state = OutputPipeState;
+    // Node.js and ksh connect processes with sockets.
+    if (S_ISSOCK(output.st_mode)) process.output_state = OutputSocketState;
+  }
   process.terminal_columns = TerminalColumns;
   process.colours_allowed = FromEnvironment("NO_COLOR").empty() && FromEnvironment("TERM") != "dumb";
   return process;

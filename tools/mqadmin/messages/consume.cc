@@ -3,7 +3,7 @@
 //
 // The command pulls the queues directly instead of joining a consumer group. As a result, --count is exact,
 // no message has to be sent back, and without -g no state is left on the broker. With -g, the command resumes
-// from the group's offsets and commits the messages that it has printed.
+// from the group's offsets and commits the messages that have reached the reader of its output.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -29,6 +29,9 @@ namespace {
 constexpr int64_t kPullCount = 32;
 constexpr Millis kIdlePause{200};
 constexpr Millis kRouteInterval{5000};
+constexpr Duration kReaderPauseMin = std::chrono::microseconds(100);
+constexpr Millis kReaderPauseMax{50};
+constexpr Millis kReaderGrace{2000};  // How long the reader of the output may take after an interrupt.
 
 // The read position in one queue.
 struct OpenQueue {
@@ -127,12 +130,40 @@ Result<std::vector<QueueSpan>> QueuesToRead(Cluster& cluster, const std::string&
   return ReadableLiteQueues(cluster, {topic, options.lite_topic});
 }
 
+// Waits until the reader of the output has read what was flushed.
+Status AwaitReader(Session& session) {
+  const Clock& clock = session.env().clock();
+  MonoTime deadline = clock.Monotonic() + kReaderGrace;
+  for (Duration pause = kReaderPauseMin;; pause = std::min<Duration>(2 * pause, kReaderPauseMax)) {
+    const PipeState state = session.process().output_state();
+    if (state == PipeState::kRead) return {};
+    if (!session.Interrupted()) deadline = clock.Monotonic() + kReaderGrace;
+    if (state == PipeState::kAbandoned || clock.Monotonic() >= deadline) {
+      return {StatusCode::kIoError,
+              "the output was not read to its end, so the last messages were not committed; use --count to "
+              "consume only a few"};
+    }
+    session.admin().Pause(pause);
+  }
+}
+
+// An empty pipe does not prove that its reader has used the output: head, for example, reads ahead and exits.
+// But a reader that empties the pipe and then returns for the withheld last byte wants everything before it.
+Status HandOverOutput(Session& session) {
+  Status read = session.out().Flush();
+  if (read.ok()) read = AwaitReader(session);
+  const Status written = session.out().ReleaseLastByte();
+  if (!read.ok()) return read;
+  return written.ok() ? AwaitReader(session) : written;
+}
+
 class TopicReader final {
  public:
   TopicReader(Session& session, ConsumeOptions options, const proto::TopicRouteData& route)
       : session_(session), options_(std::move(options)), election_(session, route) {}
 
   Status Run() {
+    if (awaits_reader()) session_.out().HoldLastByte();
     if (!options_.group.empty()) {
       Status offline = CheckGroupOffline(session_, options_.group);
       while (!offline.ok() && election_.ShouldRetry(offline))
@@ -161,6 +192,9 @@ class TopicReader final {
   }
 
  private:
+  bool commits() const { return !options_.group.empty() && !session_.dry_run(); }
+  bool awaits_reader() const { return commits() && session_.process().output_state != nullptr; }
+
   Status OpenQueues() {
     auto spans = QueuesToRead(session_.cluster(), topic_, options_);
     if (!spans.ok()) return spans.status();
@@ -246,7 +280,7 @@ class TopicReader final {
       if (!handled.ok() && failure.ok()) failure = handled;
       moved = moved || polled[i]->span.begin != before;
     }
-    Status written = session_.out().Flush();
+    Status written = awaits_reader() ? HandOverOutput(session_) : session_.out().Flush();
     if (written.ok()) written = Commit();
     if (!written.ok()) return written;
     if (!failure.ok()) return failure;
@@ -314,7 +348,7 @@ class TopicReader final {
   }
 
   Status Commit() {
-    if (options_.group.empty() || session_.dry_run()) return {};
+    if (!commits()) return {};
     for (OpenQueue& queue : queues_) {
       // With --until-end, `begin` may be past messages that were not printed.
       const int64_t done = options_.until_end ? std::min(queue.span.begin, queue.span.end) : queue.span.begin;

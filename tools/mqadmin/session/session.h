@@ -18,6 +18,12 @@
 
 namespace orbitmq::tools {
 
+enum class PipeState : uint8_t {
+  kRead,
+  kUnread,
+  kAbandoned,  // The reader has closed its end and left output unread.
+};
+
 // Environment variables, terminal properties and signal hooks of the process. Read once in main.
 struct ProcessEnvironment {
   std::string namesrv_addr;         // $NAMESRV_ADDR.
@@ -38,6 +44,9 @@ struct ProcessEnvironment {
   bool (*release_interrupts)() = nullptr;
   // Waits up to `wait` for standard input to become readable or reach its end. Null means always ready.
   bool (*input_ready)(Millis wait) = nullptr;
+  // Tells whether the reader of standard output has read everything that was flushed. Null if the output is
+  // neither a pipe nor a socket.
+  PipeState (*output_state)() = nullptr;
   // Returns the terminal width, or 0 if it is unknown. Null if there is no terminal.
   size_t (*terminal_columns)() = nullptr;
   size_t columns() const { return terminal_columns == nullptr ? 0 : terminal_columns(); }

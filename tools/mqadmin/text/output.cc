@@ -74,10 +74,18 @@ std::string TruncateToColumns(std::string_view text, size_t columns) {
 
 void Output::Write(std::string_view text) {
   if (columns_ == 0) {
-    stream_ << text;
+    WriteRaw(text);
   } else {
-    stream_ << TruncateToColumns(text, columns_);
+    WriteRaw(TruncateToColumns(text, columns_));
   }
+}
+
+void Output::WriteRaw(std::string_view text) {
+  if (holds_last_byte_ && !text.empty()) {
+    stream_ << std::exchange(held_byte_, std::string(1, text.back()));
+    text.remove_suffix(1);
+  }
+  stream_ << text;
 }
 
 void Output::WriteHeadings(const std::string& line) {
@@ -94,10 +102,11 @@ void Output::WritePendingRows() {
 
 void Output::WriteJsonLine(const Json& object) {
   if (terminal_) {
-    stream_ << TerminalSafeJson(object.text()) << '\n';
+    WriteRaw(TerminalSafeJson(object.text()));
   } else {
-    stream_ << object.text() << '\n';
+    WriteRaw(object.text());
   }
+  WriteRaw("\n");
 }
 
 void Output::Text(std::string_view text) {
@@ -213,6 +222,11 @@ Status Output::Flush() {
   stream_.flush();
   if (stream_.good()) return {};
   return {StatusCode::kIoError, kOutputWriteError};
+}
+
+Status Output::ReleaseLastByte() {
+  stream_ << std::exchange(held_byte_, {});
+  return Flush();
 }
 
 void Output::Finish() {

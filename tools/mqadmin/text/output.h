@@ -108,6 +108,9 @@ class Output final {
   void Prompt(std::string_view question);
   // Flushes the stream. kIoError if the output could not be written.
   Status Flush();
+  // From now on, the last byte of the output so far is written only by ReleaseLastByte, which also flushes.
+  void HoldLastByte() { holds_last_byte_ = true; }
+  Status ReleaseLastByte();
 
   // Writes the buffered JSON object, if any, and flushes the stream.
   void Finish();
@@ -115,6 +118,7 @@ class Output final {
  private:
   std::vector<Json>& List(std::string_view name);
   void Write(std::string_view text);
+  void WriteRaw(std::string_view text);
   void WriteJsonLine(const Json& object);
   void WriteHeadings(const std::string& line);
   void WritePendingRows();
@@ -124,6 +128,8 @@ class Output final {
   bool bold_headings_ = false;
   size_t columns_ = 0;
   bool streaming_ = false;
+  bool holds_last_byte_ = false;
+  std::string held_byte_;
   std::optional<PlainTable> table_;
   bool headings_pending_ = false;  // Of `table_`.
   struct Entry {
