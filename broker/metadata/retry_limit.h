@@ -1,19 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string_view>
+#include <vector>
 
-#include "remoting/protocol/bodies/groups/subscription_group.h"
+#include "common/message/delay_levels.h"
+#include "remoting/protocol/bodies/groups/retry_policy.h"
 
 namespace orbitmq::broker {
 
-// The number of times a message is retried before it becomes a dead letter. The limit in the consumer's
-// request takes precedence unless it is negative. A negative retryMaxTimes means no limit (INT32_MAX).
+// See proto::EffectiveRetryLimit.
 inline int32_t RetryLimit(const proto::SubscriptionGroupConfig& group,
                           std::optional<int32_t> requested = {}) {
-  if (requested && *requested >= 0) return *requested;
-  return group.retry_max_times < 0 ? INT32_MAX : group.retry_max_times;
+  return proto::EffectiveRetryLimit(group.retry_max_times, requested);
+}
+
+struct RetryDelay {
+  int32_t level = 0;  // The first delay level that is at least as long as the delay, or else the last one.
+  std::optional<Millis> exact{};  // The delay, if it differs from that of `level`.
+};
+
+// Returns nullopt if the group has the default retry policy. `delay_levels` is messageDelayLevel.
+inline std::optional<RetryDelay> GroupRetryDelay(const proto::SubscriptionGroupConfig& group,
+                                                 int32_t reconsume_times, std::string_view delay_levels) {
+  const auto delay = proto::RetryDelayOf(group.group_retry_policy, reconsume_times);
+  if (!delay) return std::nullopt;
+  const Result<std::vector<Millis>> levels = ParseDelayLevels(delay_levels);
+  if (!levels.ok()) return std::nullopt;
+  const auto level =
+      std::find_if(levels->begin(), levels->end() - 1, [&](Millis of) { return of >= *delay; });
+  return RetryDelay{static_cast<int32_t>(level - levels->begin()) + 1,
+                    *level == *delay ? std::nullopt : delay};
 }
 
 }  // namespace orbitmq::broker

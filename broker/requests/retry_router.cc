@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/message/record_resolver.h"
+#include "broker/message/timer_messages.h"
 #include "broker/metadata/retry_limit.h"
 #include "broker/requests/send_handler.h"
 #include "common/base/injected_bug.h"
@@ -118,6 +119,12 @@ Result<RetryRouter::Destination> RetryRouter::Route(const net::ServerRequest& re
   destination.queue_id = static_cast<QueueId>(random.Below(queue_count));
   destination.delay_level =
       header.delay_level == 0 ? 3 + std::min(message.reconsume_times, INT32_MAX - 3) : header.delay_level;
+  const auto delay =
+      GroupRetryDelay(group, message.reconsume_times, deps_.options.Get()->message_delay_level);
+  if (delay && header.delay_level == 0) {
+    destination.delay_level = delay->level;
+    destination.exact_delay = delay->exact;
+  }
   return destination;
 }
 
@@ -150,6 +157,15 @@ std::optional<PutRejection> RetryRouter::BuildRetryMessage(const MessageView& me
     AppendProperty(put.properties, property::kFirstPopTime, StrCat(deps_.env.clock().WallMillis()));
   }
   SetNoWait(put);
+  const auto options = deps_.options.Get();
+  if (destination.exact_delay && options->timer_wheel_enable &&
+      put.properties.size() <= TimerPropertiesBytesMax(put.topic)) {
+    const Millis delay =
+        std::min<Millis>(*destination.exact_delay, std::chrono::seconds(options->timer_max_delay_sec));
+    SetDelayLevel(put, 0);  // The level of an earlier retry would take precedence over the timer.
+    MoveToTimerQueue(put, deps_.env.clock().WallMillis() + 1 + delay.count(), TimerWheel::Of(*options));
+    return std::nullopt;
+  }
   SetDelayLevel(put, destination.delay_level);
   if (auto rejection = RunPutHooks(kSendBackHooks, put, deps_.put)) return rejection;
   if (put.properties.size() > kPropertiesBytesMax) RemoveProperties(put.properties, kInformationalProperties);

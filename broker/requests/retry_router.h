@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 
 #include "broker/config/broker_identity.h"
 #include "broker/config/broker_options.h"
@@ -20,13 +21,12 @@ namespace orbitmq::broker {
 
 // Handles CONSUMER_SEND_MSG_BACK (36): a consumer sends back a message that it failed to process. The message
 // goes to the group's retry topic after a delay (level 3 for the first retry and one level higher for each
-// further one, unless the consumer specifies a level). After the last retry, or if the group has no retry
-// queues, it goes to the group's dead-letter queue instead. The copy counts against the user's send quota.
-// Threads: Handle on a read executor (it reads the message from the log); the store's completion sends the
-// response.
-// Invariant: every stored message can be sent back, however large its properties are. If the retry properties
-// do not fit, the router first removes informational properties added by brokers. If that is not enough, the
-// message goes directly to the dead-letter queue.
+// further one, unless the consumer specifies a level or the group has its own retry policy). After the last
+// retry, or if the group has no retry queues, it goes to the group's dead-letter queue instead. The copy
+// counts against the user's send quota. Threads: Handle on a read executor (it reads the message from the
+// log); the store's completion sends the response. Invariant: every stored message can be sent back, however
+// large its properties are. If the retry properties do not fit, the router first removes informational
+// properties added by brokers. If that is not enough, the message goes directly to the dead-letter queue.
 class RetryRouter final {
  public:
   struct Dependencies {
@@ -51,7 +51,8 @@ class RetryRouter final {
   struct Destination {
     TopicRef topic;
     QueueId queue_id = 0;
-    int32_t delay_level = 0;  // 0 sends it directly to the dead-letter queue.
+    int32_t delay_level = 0;              // 0 sends it directly to the dead-letter queue.
+    std::optional<Millis> exact_delay{};  // If possible, a timer with this delay replaces the level.
   };
   Result<Destination> Route(const net::ServerRequest& request, const Header& header,
                             const MessageView& message, const proto::SubscriptionGroupConfig& group);

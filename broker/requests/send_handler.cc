@@ -394,8 +394,13 @@ std::optional<PutRejection> SendHandler::RedirectRetry(const Header& header,
   const int32_t max_times =
       RetryLimit(**config, version >= kVersionMaxReconsumeTimes ? header.max_reconsume_times : std::nullopt);
   if (message.reconsume_times <= max_times && !deps_.locks.HasLockedQueue(group) &&
-      !proto::LiteSettingsOf(**config))
+      !proto::LiteSettingsOf(**config)) {
+    // The client has already counted this retry, and has chosen a level as for the default policy.
+    const auto delay = GroupRetryDelay(**config, std::max(message.reconsume_times, 1) - 1,
+                                       deps_.options.Get()->message_delay_level);
+    if (delay && message.system.delay_level > 0) SetDelayLevel(message, delay->level);
     return std::nullopt;
+  }
   auto dlq = deps_.topics.CreateWithoutTemplate(DlqTopic(group), 1, perm::kReadWrite, 0, request.holder());
   if (!dlq.ok()) {
     return Rejection(ResponseCode::kSystemError,

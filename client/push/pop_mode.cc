@@ -9,6 +9,7 @@
 #include "client/runtime/option_ranges.h"
 #include "common/message/delay_levels.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/groups/retry_policy.h"
 
 namespace orbitmq::client {
 namespace {
@@ -19,11 +20,10 @@ constexpr size_t kMessagesPerReceiveMax = 256;
 
 }  // namespace
 
-PopMode::PopMode(GroupMember& member, const PushConsumerOptions& options, int32_t reconsume_times_max,
+PopMode::PopMode(GroupMember& member, const PushConsumerOptions& options,
                  std::function<void(ConsumeBatchPtr)> submit)
     : member_(member),
       options_(options),
-      reconsume_times_max_(reconsume_times_max),
       submit_(std::move(submit)),
       delay_levels_(*ParseDelayLevels(kDelayLevelsDefault)),
       pop_client_(member),
@@ -69,6 +69,8 @@ void PopMode::OnAssignment(const std::string& topic, const Result<proto::QueryAs
     for (const auto& [queue, mode] : *reply->message_queue_assignments) {
       if (mode == proto::MessageRequestMode::kPop && queue.topic == topic) sources.push_back(queue);
     }
+    group_retry_max_times_ = reply->orbitmq_retry_max_times.value_or(group_retry_max_times_);
+    retry_policy_ = reply->orbitmq_retry_policy.value_or(retry_policy_);
   } else if (reply.status().code() != StatusCode::kNotSupported) {  // Brokers before 5.0 do not support pop.
     member_.log().Warn("cannot query the group's consume mode (pull or pop)",
                        {{"topic", topic}, {"reason", reply.status().ToString()}});
@@ -297,8 +299,11 @@ void PopMode::Renew(uint64_t serial, size_t index) {
 }
 
 void PopMode::Nack(const ReceivedMessage& message, int32_t delay_level) {
-  if (delay_level < 0 || message.reconsume_times() >= reconsume_times_max_)
-    return pop_client_.DeadLetter(message);
+  const int32_t limit = proto::EffectiveRetryLimit(group_retry_max_times_, options_.reconsume_times_max);
+  if (delay_level < 0 || message.reconsume_times() >= limit) return pop_client_.DeadLetter(message);
+  if (const auto delay = proto::RetryDelayOf(retry_policy_, message.reconsume_times());
+      delay && delay_level == 0)
+    return pop_client_.ChangeInvisibleTime(message, std::clamp(*delay, Millis(1), kTimeoutMax), {});
   const int64_t level = delay_level > 0 ? delay_level : int64_t{kFirstRetryLevel} + message.reconsume_times();
   const auto index = static_cast<size_t>(std::clamp<int64_t>(level, 1, std::ssize(delay_levels_)) - 1);
   pop_client_.ChangeInvisibleTime(message, delay_levels_[index], {});

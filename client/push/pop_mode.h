@@ -32,7 +32,7 @@ class PopMode final {
  public:
   // This object and the referenced objects belong to the member's owner. `submit` passes a batch to the
   // listener threads.
-  PopMode(GroupMember& member, const PushConsumerOptions& options, int32_t reconsume_times_max,
+  PopMode(GroupMember& member, const PushConsumerOptions& options,
           std::function<void(ConsumeBatchPtr)> submit);
 
   // Implements GroupConsumer::ComputeAssignment. The assignment of a popped topic is empty.
@@ -87,9 +87,11 @@ class PopMode final {
 
   GroupMember& member_;
   const PushConsumerOptions& options_;
-  const int32_t reconsume_times_max_;
   const std::function<void(ConsumeBatchPtr)> submit_;
   const std::vector<Millis> delay_levels_;
+  // The group's retry settings. Apache's brokers do not report them.
+  int32_t group_retry_max_times_ = proto::SubscriptionGroupConfig().retry_max_times;
+  proto::GroupRetryPolicy retry_policy_;
   PopClient pop_client_;
   PopReceiver receiver_;
   // Whether each subscribed topic is popped, once a broker has reported it.

@@ -149,7 +149,7 @@ void PushConsumerCore::SetUpDelivery(MessageListener listener) {
     ordered_ = std::make_unique<OrderedDelivery>(member_, *pool_, options_, [this] { CheckDrained(); });
   }
   if (options_.allow_pop) {
-    pop_ = std::make_unique<PopMode>(member_, options_, ReconsumeTimesMax(), [this](ConsumeBatchPtr batch) {
+    pop_ = std::make_unique<PopMode>(member_, options_, [this](ConsumeBatchPtr batch) {
       tasks_in_flight_ += batch->tasks().size();
       pool_->Submit(std::move(batch));
     });

@@ -7,6 +7,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/groups/retry_policy.h"
 #include "test/broker/pop/pop_service_fixture.h"
 
 namespace orbitmq::broker {
@@ -65,6 +66,105 @@ TEST_F(DeadLettersTest, NegativeRetryLimit_MeansNoLimit) {
   Run(seconds(2));
   EXPECT_EQ(FormatDeliveries(PullAll(RetryTopic("G"))), "a1");
   EXPECT_EQ(Dead(), "");
+}
+
+class GroupRetriesTest : public DeadLettersTest {
+ protected:
+  void StartWithGroup(int32_t retries, const proto::GroupRetryPolicy& policy = {}) {
+    StartWith("a");
+    const proto::SubscriptionGroupConfig config{
+        .group_name = "G", .group_retry_policy = policy, .retry_max_times = retries};
+    ASSERT_EQ(
+        caller_->CallWithoutHeader(RequestCode::kUpdateAndCreateSubscriptiongroup, proto::EncodeBody(config))
+            .code,
+        ResponseCode::kSuccess);
+  }
+  // Returns the seconds, rounded down, until the retry topic has `count` messages.
+  int64_t SecondsUntilRetry(size_t count) {
+    int64_t quarters = 0;
+    for (; quarters < 400 && PullAll(RetryTopic("G")).size() < count; ++quarters) Run(Millis(250));
+    return quarters / 4;
+  }
+  // Sends the message back until it is a dead letter, and returns the seconds before each retry. Java's
+  // client sends a limit of 16 if the application has set none.
+  std::vector<int64_t> FailUntilDead(int32_t delay_level = 0, int32_t client_limit = 16) {
+    std::vector<int64_t> delays;
+    int64_t log_offset = PullAll("T").at(0).log_offset;
+    while (SendBack(log_offset, delay_level, client_limit).code == ResponseCode::kSuccess) {
+      Run(Millis(10));
+      if (!Dead().empty()) break;
+      delays.push_back(SecondsUntilRetry(delays.size() + 1));
+      log_offset = PullAll(RetryTopic("G")).at(delays.size() - 1).log_offset;
+    }
+    return delays;
+  }
+  using Delays = std::vector<int64_t>;
+};
+
+TEST_F(GroupRetriesTest, LowerCount_AppliesToAClientWithTheDefault) {
+  StartWithGroup(2);
+  EXPECT_EQ(FailUntilDead(), (Delays{10, 30}));
+}
+
+TEST_F(GroupRetriesTest, HigherCount_AppliesToAClientWithTheDefault) {
+  StartWithGroup(18);
+  EXPECT_EQ(FailUntilDead(1).size(), 18U);
+}
+
+TEST_F(GroupRetriesTest, CountAndLevelOfTheApplication_TakePrecedence) {
+  StartWithGroup(1, {.customized_retry_policy = {{{3000}}}});
+  EXPECT_EQ(FailUntilDead(2, 3), (Delays{5, 5, 5}));
+}
+
+TEST_F(GroupRetriesTest, CustomizedPolicy_MixesLevelsWithTimersAndRepeatsItsLastDelay) {
+  StartWithGroup(5, {.customized_retry_policy = {{{5000, 2000, 1000, 7000}}}});
+  EXPECT_EQ(FailUntilDead(), (Delays{5, 2, 1, 7, 7}));
+  EXPECT_EQ(Dead(), "a6");
+}
+
+TEST_F(GroupRetriesTest, ExponentialPolicy_GrowsToItsMaximum) {
+  StartWithGroup(4, {.exponential_retry_policy = {{.initial = 2000, .max = 20'000, .multiplier = 3}},
+                     .type = proto::GroupRetryPolicyType::kExponential});
+  EXPECT_EQ(FailUntilDead(), (Delays{2, 6, 18, 20}));
+}
+
+TEST_F(GroupRetriesTest, RetryWithATimer_SurvivesACrash) {
+  StartWithGroup(1, {.customized_retry_policy = {{{20'000}}}});
+  ASSERT_EQ(SendBack(PullAll("T").at(0).log_offset, 0, 16).code, ResponseCode::kSuccess);
+  Run(seconds(6));
+  CrashAndStart();
+  Run(seconds(15));
+  EXPECT_EQ(FormatDeliveries(PullAll(RetryTopic("G"))), "a1");
+}
+
+TEST_F(GroupRetriesTest, SendToTheRetryTopic_GetsTheGroupsCountAndTheNextLevel) {
+  StartWithGroup(1, {.customized_retry_policy = {{{2000}}}});
+  ASSERT_EQ(SendBack(PullAll("T").at(0).log_offset, 1, 16).code,
+            ResponseCode::kSuccess);  // Creates the topic.
+  SendArguments retry{.topic = RetryTopic("G"), .body = "b", .reconsume_times = 1, .max_reconsume_times = 16};
+  AppendProperty(retry.properties, property::kDelayTimeLevel, "3");
+  ASSERT_EQ(Send(retry).code, ResponseCode::kSuccess);
+  EXPECT_EQ(SecondsUntilRetry(2), 5);
+  retry.reconsume_times = 2;
+  ASSERT_EQ(Send(retry).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  EXPECT_EQ(Dead(), "b2");
+}
+
+TEST(RetryPolicy, DefaultOrExtremeValues_GiveNoDelayOrABoundedOne) {
+  proto::GroupRetryPolicy policy;
+  EXPECT_EQ(proto::RetryDelayOf(policy, 0), std::nullopt);
+  std::vector<int64_t>& next = policy.customized_retry_policy.emplace().next;
+  EXPECT_EQ(proto::RetryDelayOf(policy, 0), std::nullopt);
+  const std::vector<Millis> levels = ParseDelayLevels(kDelayLevelsDefault).value();
+  for (const Millis level : levels) next.push_back(level.count());
+  EXPECT_EQ(proto::RetryDelayOf(policy, 0), std::nullopt);
+  next = {-1, 7};
+  EXPECT_EQ(proto::RetryDelayOf(policy, -1), Millis(0));
+  EXPECT_EQ(proto::RetryDelayOf(policy, INT32_MAX), Millis(7));
+  policy.type = proto::GroupRetryPolicyType::kExponential;
+  policy.exponential_retry_policy = {.initial = INT64_MAX, .max = INT64_MAX, .multiplier = INT64_MAX};
+  EXPECT_EQ(proto::RetryDelayOf(policy, INT32_MAX), Millis(INT64_MAX));
 }
 
 TEST_F(DeadLettersTest, SendBack_GroupWithoutRetryQueues_GoesToDeadLetterQueue) {

@@ -219,6 +219,21 @@ int64_t CountScheduledRetries(Cluster& cluster, const std::string& group, const 
   return count;
 }
 
+// A retry waits as a timer message if the group's policy has a delay that is not a delay level.
+int64_t CountTimedRetries(Cluster& cluster, const std::string& group, const Endpoint& broker,
+                          const proto::KVTable& runtime) {
+  const auto pending = runtime.table.find("timerCongestNum");
+  if (pending == runtime.table.end() || pending->second == "0") return 0;
+  const auto metrics = cluster.admin().Call(&net::AdminStub::GetTimerMetrics, broker);
+  if (!metrics.ok()) {
+    ReportGap(cluster, "scheduled retries", broker, metrics.status());
+    return 0;
+  }
+  const auto retries = metrics->timing_count.find(RetryTopic(group));
+  return retries == metrics->timing_count.end() ? 0
+                                                : std::clamp<int64_t>(retries->second.count, 0, INT32_MAX);
+}
+
 void AddFilters(const proto::ConsumerConnection& members, GroupSnapshot& snapshot) {
   for (const auto& [topic, subscription] : members.subscription_table) {
     if (subscription.sub_string == kSubscribeAll || subscription.sub_string.empty()) continue;
@@ -382,6 +397,7 @@ void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snaps
       continue;
     }
     snapshot.scheduled_retries += CountScheduledRetries(cluster, group, broker, *runtime);
+    snapshot.scheduled_retries += CountTimedRetries(cluster, group, broker, *runtime);
     const auto expired = runtime->table.find(StrCat("popExpiredInBacklog@", group));
     if (expired != runtime->table.end())
       snapshot.expired_in_backlog += ParseInt<int32_t>(expired->second).value_or(INT32_MAX);

@@ -13,6 +13,7 @@
 #include "orbitmq/message_queue.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/bodies/groups/heartbeat.h"
+#include "remoting/protocol/bodies/groups/subscription_group.h"
 #include "remoting/protocol/command.h"
 #include "remoting/protocol/enum_names.h"
 #include "remoting/protocol/field_table.h"
@@ -130,7 +131,11 @@ struct MessageQueueAssignment {
 // drops all of them.
 struct QueryAssignmentResponseBody {
   std::optional<std::vector<MessageQueueAssignment>> message_queue_assignments{};
-  ORBITMQ_FIELDS(QueryAssignmentResponseBody, ORBITMQ_OPTIONAL(message_queue_assignments))
+  // The group's retry settings, for a member that pops, because it schedules its retries itself.
+  std::optional<int32_t> orbitmq_retry_max_times{};
+  std::optional<GroupRetryPolicy> orbitmq_retry_policy{};
+  ORBITMQ_FIELDS(QueryAssignmentResponseBody, ORBITMQ_OPTIONAL(message_queue_assignments),
+                 ORBITMQ_OPTIONAL(orbitmq_retry_max_times), ORBITMQ_OPTIONAL(orbitmq_retry_policy))
 };
 
 // SET_MESSAGE_REQUEST_MODE (401).
