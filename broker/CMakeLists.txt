@@ -29,6 +29,7 @@ orbitmq_module(NAME broker
     grpc/master_watches.cc
     grpc/message_conversion.cc
     grpc/producer_calls.cc
+    grpc/topic_namespaces.cc
     handler_table.cc
     request_dispatcher.cc
     access/access_control.cc
@@ -54,9 +55,11 @@ orbitmq_module(NAME broker
     message/deduplicator.cc
     message/message_identity.cc
     message/record_resolver.cc
+    message/popped_retry.cc
     message/put_hooks.cc
     message/put_message.cc
     message/queue_scan.cc
+    message/retry_owners.cc
     message/timer_messages.cc
     metadata/consumer_offsets.cc
     metadata/derived_topics.cc
@@ -77,6 +80,7 @@ orbitmq_module(NAME broker
     pop/lite_delivery.cc
     pop/lite_requests.cc
     pop/lite_subscriptions.cc
+    pop/message_groups.cc
     pop/pop_consumers.cc
     pop/pop_journal.cc
     pop/pop_tracker.cc
@@ -102,6 +106,7 @@ orbitmq_module(NAME broker
     requests/assignment_handler.cc
     requests/client_handler.cc
     requests/light_queue_admission.cc
+    requests/namespace_handler.cc
     requests/offset_handler.cc
     requests/pull_handler.cc
     requests/query_handler.cc

@@ -279,6 +279,7 @@ constexpr std::array kRows = {
     ROW(kVerifyArchive, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, archive_admin, Verify),
     ROW(kGetRetentionTable, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetRetentionTable),
     ROW(kGetLiteTopics, kGet, kTopic, kAdmin, kAnyRole, kReadOnly, lite_admin, ListTopics),
+    ROW(kClaimTopic, kSubOrPub, kTopic, kAdmin, kTableChange, kFenced, namespaces, Claim),
 };
 #undef STATS_ROW
 #undef ROW
@@ -370,6 +371,7 @@ Handlers::Handlers(const Dependencies& p)
       query(p.options, p.store),
       reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats,
              p.limits[Limit::kUnconfirmedReplies]}),
+      namespaces(p.env.log(), p.topics, p.replica.deps.format_level),
       topic_admin({p.env,
                    p.options,
                    p.identity,

@@ -24,6 +24,7 @@
 #include "broker/message/put_hooks.h"
 #include "broker/requests/assignment_handler.h"
 #include "broker/requests/client_handler.h"
+#include "broker/requests/namespace_handler.h"
 #include "broker/requests/offset_handler.h"
 #include "broker/requests/pull_handler.h"
 #include "broker/requests/query_handler.h"
@@ -95,6 +96,7 @@ struct Handlers final {
   AssignmentHandler assignment;
   QueryHandler query;
   ReplyHandler reply;
+  NamespaceHandler namespaces;
   TopicAdmin topic_admin;
   GroupAdmin group_admin;
   LiteLag lite_lag;

@@ -9,6 +9,7 @@
 #include "broker/lite/lite_lag.h"
 #include "broker/message/copy_properties.h"
 #include "broker/message/put_message.h"
+#include "broker/message/retry_owners.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
@@ -219,6 +220,7 @@ Result<store::AppendRequest> DeadLetterAdmin::BuildCopy(const Batch& batch, cons
   copy.reconsume_times = 0;
   RemoveProperties(copy.properties, kPropertiesNotResent);
   SetProperty(copy.properties, property::kRetryTopic, topic);
+  SetProperty(copy.properties, kOriginGroupProperty, batch.group);
   SetProperty(copy.properties, kResentProperty, ResentMarker(dead_letter, resent_ms));
   copy.system = ReadSystemProperties(copy.properties);
   auto append = MakeAppend(std::move(copy), RecordCrcOf(*options));
@@ -250,7 +252,8 @@ Result<std::string> DeadLetterAdmin::ChooseRetryTopic(const Batch& batch,
   if (pops_now || FindProperty(dead_letter.properties, property::kFirstPopTime)) {
     if (deps_.topics.Find(topic) == nullptr)
       return CannotResend("the topic ", Printable(topic), " does not exist on this broker");
-    return PopRetryTopicFor(topic, batch.group);
+    const bool v2 = NeedsRetryTopicV2({batch.group, topic}, *deps_.options.Get(), deps_.groups, deps_.topics);
+    return v2 ? PopRetryTopicV2(topic, batch.group) : PopRetryTopic(topic, batch.group);
   }
   if (!online && HasPulledOnly(batch.group, topic)) {
     return CannotResend(
@@ -264,17 +267,6 @@ bool DeadLetterAdmin::HasPulledOnly(const std::string& group, const std::string&
   const std::string retry_topic = RetryTopic(group);
   const QueuePosition retries = deps_.offsets.Position({group, retry_topic, 0});
   return !retries.committed && !retries.next_pull && !deps_.offsets.QueryTopic(group, topic).empty();
-}
-
-// Older clients can acknowledge only the V1 name, but %RETRY%a_b_c may also belong to group a_b or a_b_c.
-std::string DeadLetterAdmin::PopRetryTopicFor(const std::string& topic, const std::string& group) const {
-  const std::string name = StrCat(group, '_', topic);
-  bool needs_v2 = deps_.options.Get()->enable_retry_topic_v2 || name.find('+') != std::string::npos;
-  for (size_t end = 1; end <= name.size() && !needs_v2; ++end) {
-    needs_v2 = end != group.size() && (end == name.size() || name[end] == '_') &&
-               deps_.groups.Find(name.substr(0, end)) != nullptr;
-  }
-  return needs_v2 ? PopRetryTopicV2(topic, group) : PopRetryTopic(topic, group);
 }
 
 Status DeadLetterAdmin::CreateRetryTopic(const Batch& batch, const std::string& name) {

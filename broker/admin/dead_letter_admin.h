@@ -57,7 +57,6 @@ class DeadLetterAdmin final {
   Result<std::string> ChooseRetryTopic(const Batch& batch, const MessageView& dead_letter) const;
   // Whether the group has consumed `topic`, but not the retry topic that every push consumer reads.
   bool HasPulledOnly(const std::string& group, const std::string& topic) const;
-  std::string PopRetryTopicFor(const std::string& topic, const std::string& group) const;
   void AppendCopies(Batch prepared);
 
   Dependencies deps_;

@@ -36,10 +36,8 @@ void GrpcWarnings::RecordNamespace(const std::string& resource, const std::strin
   const std::string both = StrCat("'", *other, "' and '", name, "'");
   const bool known = Put(shared_names_, resource, both).has_value();
   if (known || !log_throttle_.Allows(env_.clock())) return;
-  env_.log().Warn(
-      "gRPC clients in different namespaces share a name, because namespaces are ignored; use different "
-      "names",
-      {{"resource", resource}, {"namespaces", both}});
+  env_.log().Warn("gRPC clients in different namespaces use the same name; give each namespace its own names",
+                  {{"resource", resource}, {"namespaces", both}});
 }
 
 void GrpcWarnings::Record(const proto::ReportGrpcUseRequestHeader& report) {

@@ -169,9 +169,10 @@ Async<std::vector<Status>> ClientSession::RunAll(std::vector<Async<Done>> tasks)
   co_return statuses;
 }
 
-Status ClientSession::Check(const Access& access) const {
+Status ClientSession::Check(const Access& access) {
   if (access.topic != nullptr) {
     if (Status valid = CheckTopicResource(*access.topic); !valid.ok()) return valid;
+    if (!access.topic->resource_namespace.empty()) last_namespace_ = access.topic->resource_namespace;
   }
   if (access.group != nullptr) {
     if (Status valid = CheckGroupResource(*access.group); !valid.ok()) return valid;

@@ -19,6 +19,7 @@
 #include "broker/grpc/master_watches.h"
 #include "broker/grpc/session_executor.h"
 #include "broker/grpc/telemetry.h"
+#include "broker/grpc/topic_namespaces.h"
 #include "common/env/log_throttle.h"
 #include "remoting/grpc/grpc_call.h"
 
@@ -27,10 +28,14 @@ namespace orbitmq::broker::grpc {
 // What the sessions on one I/O executor share.
 struct SessionShard final {
   SessionShard(const GrpcContext& context, Executor& executor)
-      : io(executor), queue(executor, context.env.clock()), cluster(context, executor) {}
+      : io(executor),
+        queue(executor, context.env.clock()),
+        cluster(context, executor),
+        namespaces(context, executor) {}
   Executor& io;
   FairQueue queue;
   ClusterView cluster;
+  TopicNamespaces namespaces;
   // A stopping endpoint pops nothing more, and waits until the messages that it has popped are delivered and
   // leased, or returned. Threads of both: any.
   std::atomic<bool> stopping{false};
@@ -104,7 +109,9 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   };
   // Validates the names and checks the client's rights. Every call does this first, so that a client without
   // rights learns nothing about the cluster and creates no group.
-  Status Check(const Access& access) const;
+  Status Check(const Access& access);
+  // The last namespace that a checked call has named, or an empty string.
+  const std::string& last_namespace() const { return last_namespace_; }
   // Unlike Check, does not audit a denial.
   bool MayPublishTo(std::string_view topic) const {
     return links_.principal() == nullptr || links_.principal()->MayPublishTo(topic);
@@ -149,6 +156,7 @@ class ClientSession final : public std::enable_shared_from_this<ClientSession> {
   Telemetry telemetry_;
   std::vector<std::weak_ptr<net::GrpcCall>> calls_;        // May include some that have ended.
   std::map<std::string, MonoTime> namespace_reported_at_;  // By topic.
+  std::string last_namespace_;
   MonoTime last_request_{};
   bool active_ = false;  // Whether a call has been open since the last tick.
   bool started_ = false;

@@ -49,6 +49,7 @@ constexpr Duration kDrainPollIntervalMax = std::chrono::milliseconds(200);
 struct Receive {
   std::string group;
   std::string topic;
+  std::string client_namespace;
   std::string broker_name;  // The one that the client named, and then the one that was popped.
   SubscriptionData subscription;
   int32_t messages_max = 0;
@@ -99,6 +100,7 @@ Result<Receive> ValidateReceive(ClientSession& session, const net::GrpcCall& cal
   session.ReportNamespace(topic, request.group.name);
   return Receive{.group = std::move(request.group.name),
                  .topic = topic.name,
+                 .client_namespace = topic.resource_namespace,
                  .broker_name = std::move(request.message_queue.broker.name),
                  .subscription = *std::move(subscription),
                  .messages_max = std::min(request.batch_size, proto::kPopMessagesMax),
@@ -135,6 +137,8 @@ Async<proto::Command> PopOnce(ClientSession& session, net::GrpcRequest& rpc, Rec
   auto find_master = session.cluster().FindMaster(receive.topic, receive.broker_name);
   const Result<TopicMaster> master = co_await find_master;
   if (!master.ok()) co_return master.status();
+  auto admit = AdmitNamespace(session, {receive.topic, receive.client_namespace, *master});
+  if (const Result<Done> admitted = co_await admit; !admitted.ok()) co_return admitted.status();
   auto find_group = session.cluster().FindConsumerGroup(receive.topic, *master, receive.group);
   const Result<GroupRef> group = co_await find_group;
   if (!group.ok()) co_return group.status();

@@ -71,7 +71,7 @@ pb::Status ToClientStatus(const Status& status) {
 Status CheckTopicResource(const pb::Resource& topic) {
   if (const Status valid = CheckTopicName(topic.name); !valid.ok())
     return GrpcError(pb::Code::kIllegalTopic, Printable(valid.text(), 512));
-  // The namespace has no effect, but a route repeats it for every queue.
+  // A route repeats the namespace for every queue.
   if (topic.resource_namespace.size() > limits::kTopicBytesMax)
     return GrpcError(pb::Code::kIllegalTopic, "the namespace exceeds ", limits::kTopicBytesMax, " bytes");
   if (IsSystemTopic(topic.name))

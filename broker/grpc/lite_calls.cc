@@ -89,9 +89,12 @@ struct LiteSync {
   const proto::LiteSubscriptionChange& change;
   proto::Command request;
   Duration timeout;
+  std::string client_namespace;
 };
 
 Async<Done> SyncWith(ClientSession& session, TopicMaster master, const LiteSync& sync) {
+  auto admit = AdmitNamespace(session, {sync.change.topic, sync.client_namespace, master});
+  if (const Result<Done> admitted = co_await admit; !admitted.ok()) co_return admitted.status();
   auto call = session.Call(sync.change.topic, master, sync.request, sync.timeout);
   const Result<proto::Command> reply = co_await call;
   if (reply.status().wire_code() != proto::ResponseCode::kInvalidParameter)
@@ -129,6 +132,7 @@ Async<pb::StatusResponse> SyncLiteSubscription(ClientSession& session, net::Grpc
   const Status allowed = session.Check(
       {proto::RequestCode::kLiteSubscriptionCtl, net::Action::kSub, &request.topic, &request.group});
   if (!allowed.ok()) co_return allowed;
+  std::string client_namespace = request.topic.resource_namespace;
   const auto change = LiteChangeOf(session, std::move(request));
   if (!change.ok()) co_return change.status();
   auto lookup = session.cluster().FindTopic(change->topic);
@@ -143,7 +147,7 @@ Async<pb::StatusResponse> SyncLiteSubscription(ClientSession& session, net::Grpc
   // The client has seen this call fail, and may have made newer changes.
   if (rpc.call->closed()) co_return Status(StatusCode::kCancelled, "the client cancelled the call");
   session.leases().AddTopic(change->topic);
-  LiteSync sync{*change, LiteRequestOf(*change), session.TimeLeft(*rpc.call)};
+  LiteSync sync{*change, LiteRequestOf(*change), session.TimeLeft(*rpc.call), std::move(client_namespace)};
   // The other masters come second, so that a claim that fails evicts no client there.
   for (const bool decides : {true, false}) {
     std::vector<Async<Done>> calls;

@@ -68,6 +68,7 @@ std::optional<Bytes> BatchBodyOf(std::span<const ProducedMessage> messages, size
 // One send request to a broker.
 struct Submission {
   const std::string& topic;
+  const std::string& client_namespace;
   const TopicLayout& layout;
   const ProducedMessage& message;  // For a batch, its first message.
   const std::optional<Bytes>& batch;
@@ -115,6 +116,11 @@ Async<pb::SendResultEntry> Submit(ClientSession& session, net::GrpcRequest& rpc,
                         "topic ", submission.topic, " has no writable queue on any master");
   }
   const TopicQueue queue = *chosen;
+  if (!submission.client_namespace.empty()) {
+    auto admit = AdmitNamespace(session, {submission.topic, submission.client_namespace, *queue.master,
+                                          submission.layout.provisional});
+    if (const Result<Done> admitted = co_await admit; !admitted.ok()) co_return admitted.status();
+  }
   // The client has seen this call fail and may have sent newer messages. Storing it would reorder them.
   if (rpc.call->closed()) co_return Status(StatusCode::kCancelled, "the client cancelled the call");
   const bool transaction = message.type == pb::MessageType::kTransaction;
@@ -191,7 +197,7 @@ Async<pb::SendMessageResponse> SendMessage(ClientSession& session, net::GrpcRequ
       ++last->offset;
     } else if (last.ok()) {
       // One at a time, and none after a failure, so that the messages of a group stay in order.
-      auto submit = Submit(session, rpc, {topic.name, **layout, message, batch});
+      auto submit = Submit(session, rpc, {topic.name, topic.resource_namespace, **layout, message, batch});
       last = co_await submit;
     }
     response.entries.push_back(last.ok() ? *last

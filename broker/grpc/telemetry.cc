@@ -416,7 +416,7 @@ void Telemetry::RequestReconnect() {
 }
 
 void Telemetry::OnBrokerRequest(const proto::Command& request, BrokerLinks::Respond respond) {
-  if (request.code == RequestCode::kCheckTransactionState) return SendTransactionCheck(request);
+  if (request.code == RequestCode::kCheckTransactionState) return session_.Run(SendTransactionCheck(request));
   if (request.code == RequestCode::kNotifyUnsubscribeLite) {
     // A notice that finds no stream is repeated when the client next sends its whole set.
     if (const auto notice = proto::DecodeHeader<proto::NotifyUnsubscribeLiteRequestHeader>(request);
@@ -442,19 +442,31 @@ void Telemetry::OnBrokerRequest(const proto::Command& request, BrokerLinks::Resp
 
 // Apache's broker counts each check, and finally discards the transaction. The Python client can be without a
 // stream for ten minutes, so a producer that misses a check leaves its group until it has a stream again.
-void Telemetry::SendTransactionCheck(const proto::Command& request) {
+// So does a producer in another namespace than the topic's, whose checker would roll the transaction back.
+Async<Done> Telemetry::SendTransactionCheck(proto::Command request) {
   const auto header = proto::DecodeHeader<proto::CheckTransactionStateRequestHeader>(request);
   const Bytes record = request.JoinedBody();
   Result<pb::Message> message = ClientMessageIn(record);
-  if (!header.ok() || !message.ok()) return;
+  if (!header.ok() || !message.ok()) co_return Done{};
   std::string id = EncodeTransactionId({.broker_name = header->rpc.bname,
                                         .queue_offset = header->tran_state_table_offset,
                                         .log_offset = header->commit_log_offset,
                                         .from_check = true});
   const std::string topic = message->topic.name;
-  if (Send({.recover_orphaned_transaction_command = {{*std::move(message), std::move(id)}}})) return;
+  Result<Done> admitted = Done{};
+  if (!session_.last_namespace().empty()) {
+    auto lookup = session_.cluster().FindMaster(topic, header->rpc.bname);
+    const Result<TopicMaster> master = co_await lookup;
+    if (!master.ok()) co_return master.status();
+    auto admit = AdmitNamespace(session_, {topic, session_.last_namespace(), *master});
+    admitted = co_await admit;
+    if (!admitted.ok() && ToClientStatus(admitted.status()).code != pb::Code::kForbidden) co_return admitted;
+  }
+  if (admitted.ok() && Send({.recover_orphaned_transaction_command = {{*std::move(message), std::move(id)}}}))
+    co_return Done{};
   if (producer_topics_.contains(topic) && suspended_topics_.insert(topic).second)
     session_.Run(SendUnregistration({.producer_group = ProducerGroupOf(topic)}, {topic}));
+  co_return Done{};
 }
 
 // `command` must have the latest nonce.

@@ -92,7 +92,7 @@ class Telemetry final {
   void InferSubscription(const std::string& group, const SubscriptionData& subscription);
   void UpdateRates();
   bool Send(const pb::TelemetryCommand& command);
-  void SendTransactionCheck(const proto::Command& request);
+  Async<Done> SendTransactionCheck(proto::Command request);
   void Ask(pb::TelemetryCommand command, BrokerLinks::Respond respond);
   void OnAnswer(const pb::TelemetryCommand& answer);
   proto::ConsumerRunningInfo RunningInfo() const;

@@ -23,6 +23,7 @@ struct Allowance {
 };
 
 constexpr size_t kNumberBytes = 20;
+constexpr size_t kBooleanBytes = 5;
 constexpr size_t kGeneratedIdBytes = 56;  // With an IPv6 address.
 constexpr size_t kLightQueueOffsetBytes = 14;
 
@@ -32,8 +33,8 @@ constexpr Allowance kAllowances[] = {
     {property::kUniqueKey, kGeneratedIdBytes},
     {property::kCluster, limits::kTopicBytesMax},
     {property::kMsgRegion, limits::kTopicBytesMax},
-    {property::kTraceSwitch, kNumberBytes},
-    {property::kWaitStoreMsgOk, kNumberBytes},
+    {property::kTraceSwitch, kBooleanBytes},
+    {property::kWaitStoreMsgOk, kBooleanBytes},
     {property::kCrc32, kNumberBytes},
     {property::kInnerNum, kNumberBytes},
     {property::kInnerBase, kNumberBytes},
@@ -53,8 +54,9 @@ constexpr Allowance kAllowances[] = {
     // Retries and dead letters.
     {property::kRetryTopic, limits::kRetryTopicBytesMax},
     {property::kFirstPopTime, kNumberBytes},
-    {property::kPopCk, limits::kTopicBytesMax + 7 * kNumberBytes},
+    {property::kPopCk, limits::kTopicBytesMax + 4 * kNumberBytes},  // Five of its numbers are short.
     {kPopOriginProperty, limits::kRetryTopicBytesMax + 3 * kNumberBytes},
+    {kOriginGroupProperty, limits::kGroupBytesMax},
     {kResentProperty, 4 * kNumberBytes},
     // Apache's consumers, when they send a message to their retry topic.
     {property::kMinOffset, kNumberBytes},

@@ -7,6 +7,7 @@
 
 #include "common/base/java_int.h"
 #include "common/base/strings.h"
+#include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
@@ -53,6 +54,7 @@ AttributeSchema TopicSchema() {
        0,
        proto::kDedupWindowMax.count(),
        "a whole number of seconds from 0 (off) to 86400"},
+      {.name = kNamespaceAttribute, .check_text = CheckNamespaceValue},
   };
   return {"topic", std::move(rules)};
 }
@@ -77,6 +79,11 @@ AttributeSchema GroupSchema() {
       {"lite.sub.client.max.event.cnt", true, {}, 10, INT32_MAX, "a whole number from 10"},  // Has no effect.
   };
   return {"group", std::move(rules)};
+}
+
+bool IsPlainNamespaceByte(char byte) {
+  return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') || (byte >= '0' && byte <= '9') ||
+         byte == '_' || byte == '-' || byte == '.';
 }
 
 Status BadAttribute(std::string_view item, std::string_view why) {
@@ -168,6 +175,40 @@ int32_t PriorityFactorOf(const proto::SubscriptionGroupConfig& group) {
   // The table's file may have been edited by hand.
   return std::clamp(ParseJavaInt<int32_t>(factor->second).value_or(kPriorityFactorMax), 0,
                     kPriorityFactorMax);
+}
+
+std::string NamespaceOf(const Attributes& of_topic) {
+  const auto found = of_topic.find(kNamespaceAttribute);
+  return found == of_topic.end() ? std::string() : found->second;
+}
+
+std::string NamespaceValueOf(std::string_view client_namespace) {
+  std::string value;
+  for (const char& byte : client_namespace) {
+    if (IsPlainNamespaceByte(byte)) {
+      value.push_back(byte);
+    } else {
+      StrAppend(value, '%', ToHex(std::string_view(&byte, 1)));
+    }
+  }
+  return value;
+}
+
+Status CheckNamespaceValue(std::string_view value) {
+  constexpr size_t kValueBytesMax = 3 * limits::kTopicBytesMax;
+  const auto is_valid = [](char byte) { return byte == '%' || IsPlainNamespaceByte(byte); };
+  if (value == kAllNamespaces ||
+      (!value.empty() && value.size() <= kValueBytesMax && std::ranges::all_of(value, is_valid)))
+    return {};
+  return {StatusCode::kInvalidArgument,
+          "the value must be * or a namespace of letters, digits, '_', '-' and '.', with other bytes as %XX"};
+}
+
+Status CheckNamespaceFormatLevel(int32_t active) {
+  if (active >= kNamespaceFormatLevel) return {};
+  return {StatusCode::kInvalidArgument,
+          StrCat(kNamespaceAttribute, " needs format level ", kNamespaceFormatLevel,
+                 "; run mqadmin raiseFormatLevel --level ", kNamespaceFormatLevel)};
 }
 
 }  // namespace orbitmq::broker

@@ -29,4 +29,16 @@ bool IsPriorityTopic(const proto::TopicConfig& topic);
 // The group's priority.factor: the percentage of its pops that read a priority topic in priority order.
 int32_t PriorityFactorOf(const proto::SubscriptionGroupConfig& group);
 
+// The topic attribute that names the gRPC namespace that has the topic, or is kAllNamespaces.
+inline constexpr char kNamespaceAttribute[] = "grpc.namespace";
+inline constexpr std::string_view kAllNamespaces = "*";
+inline constexpr int32_t kNamespaceFormatLevel = 3;
+// The attribute's value, or an empty string.
+std::string NamespaceOf(const Attributes& of_topic);
+// The value for a client's namespace. Bytes other than letters, digits, '_', '-' and '.' become %XX.
+std::string NamespaceValueOf(std::string_view client_namespace);
+// These two return kInvalidArgument with the remedy.
+Status CheckNamespaceValue(std::string_view value);
+Status CheckNamespaceFormatLevel(int32_t active);
+
 }  // namespace orbitmq::broker

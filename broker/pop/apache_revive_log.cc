@@ -235,7 +235,8 @@ uint64_t ImportCheckpoint(const PopContext& context, PopTracker& tracker, const 
                                 .renewed_ms = key.pop_ms,
                                 .due = service.env.clock().Monotonic() +
                                        Millis(std::clamp<int64_t>(left_ms, 0, limits::kPopInvisibleMsMax)),
-                                .skip_retry_count = checkpoint.suspended};
+                                .skip_retry_count = checkpoint.suspended,
+                                .message_group = MessageGroup::kUnknown};
   uint64_t imported = 0;
   for (const int64_t offset : checkpoint.unacked) {
     // Messages beyond the saved offset will be redelivered anyway.

@@ -236,8 +236,9 @@ void ReleaseDeliveriesOf(std::string_view user, PopTracker& tracker, MonoTime no
   };
   for (auto next = tracker.queues().begin(); next != tracker.queues().end();) {
     PopQueue& queue = *tracker.Find(next++->first);
-    // Expired messages of an ordered queue would stay in flight until someone pops them.
-    if (queue.ordered && !queue.in_flight.empty() && std::ranges::all_of(queue.in_flight, is_releasable)) {
+    // Expired messages of an ordered queue or a message group would stay in flight until someone pops them.
+    if ((queue.ordered || queue.message_groups.waiting_count() > 0) && !queue.in_flight.empty() &&
+        std::ranges::all_of(queue.in_flight, is_releasable)) {
       tracker.Drop(queue);
       continue;
     }

@@ -28,6 +28,7 @@ InFlightMessage ReadInFlight(ByteReader& in, MonoTime now, Millis age) {
   message.skip_retry_count = in.Read<uint8_t>() != 0;
   message.copy_target = static_cast<PopCopyTarget>(in.Read<uint8_t>());
   message.copy_offset_min = in.Read<int64_t>();
+  message.message_group = MessageGroup::kUnknown;
   return message;
 }
 

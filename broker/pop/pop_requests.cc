@@ -245,6 +245,10 @@ class PopRequestDecoder final {
   template <class Header>
   std::optional<PopRenewal> ResolveMessage(const Header& header) {
     QueueKey queue{std::string(header.topic), header.queue_id};
+    const auto handle = proto::ParsePopHandle(header.extra_info);
+    // Apache's older clients do not know the V2 name, and name the topic that they popped instead.
+    if (handle.ok() && handle->source == proto::PopSource::kRetryV2 && !IsRetryTopic(queue.topic))
+      queue.topic = PopRetryTopicV2(header.topic, header.consumer_group);
     // An ordinary consumer of the parent may also pass on the name of its message's lite topic.
     const auto lite =
         header.lite_topic.empty() ? std::nullopt : FindLiteSettings(broker_.groups, header.consumer_group);
@@ -270,7 +274,6 @@ class PopRequestDecoder final {
                     StrCat("offset is illegal, key:", queue.topic, "@", queue.queue_id,
                            ", commit:", header.offset, ", store:", min.value, "~", max.value));
     }
-    const auto handle = proto::ParsePopHandle(header.extra_info);
     if (!handle.ok()) return Reject(ResponseCode::kSystemError, std::string(handle.status().text()));
     return PopRenewal{.receipt = {std::string(header.consumer_group),
                                   std::move(queue),

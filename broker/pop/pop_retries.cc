@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/message/retry_owners.h"
 #include "broker/metadata/retry_limit.h"
 #include "broker/pop/limits.h"
 #include "common/base/strings.h"
@@ -29,16 +30,15 @@ constexpr Duration kCopyRetryDelay = std::chrono::seconds(1);
 constexpr int32_t kDoubtfulRetriesMax = 8;
 // A copy must not be dispatched to the original's light message queues again.
 constexpr std::string_view kPropertiesNotCopied[] = {property::kInnerMultiDispatch,
-                                                     property::kInnerMultiQueueOffset, kPopOriginProperty};
+                                                     property::kInnerMultiQueueOffset, kPopOriginProperty,
+                                                     kOriginGroupProperty};
 
-PopCopyTarget RetryTargetOf(const PopQueue& queue, const BrokerOptions& options) {
-  const bool separate = options.use_separate_retry_queue;
+PopCopyTarget RetryTargetOf(const PopQueue& queue, const MasterService::Broker& broker) {
+  const auto options = broker.options.Get();
+  const bool separate = options->use_separate_retry_queue;
   if (IsRetryTopic(queue.queue.topic))
     return separate ? PopCopyTarget::kSameQueue : PopCopyTarget::kSameTopic;
-  // Receipt handles distinguish V1 from V2 by the '+', which LMQ topic and group names may also contain.
-  const bool has_plus =
-      queue.queue.topic.find('+') != std::string::npos || queue.group.find('+') != std::string::npos;
-  if (options.enable_retry_topic_v2 || has_plus)
+  if (NeedsRetryTopicV2({queue.group, queue.queue.topic}, *options, broker.groups, broker.topics))
     return separate ? PopCopyTarget::kRetryV2SameQueue : PopCopyTarget::kRetryV2;
   return separate ? PopCopyTarget::kRetryV1SameQueue : PopCopyTarget::kRetryV1;
 }
@@ -52,6 +52,10 @@ QueueKey CopyQueueOf(const PopQueue& queue, PopCopyTarget copy) {
   if (copy == PopCopyTarget::kRetryV2 || copy == PopCopyTarget::kRetryV2SameQueue)
     return {PopRetryTopicV2(queue.queue.topic, queue.group), id};
   return {copy == PopCopyTarget::kDeadLetters ? DlqTopic(queue.group) : queue.queue.topic, id};
+}
+
+int64_t RetriesOf(const MessageView& original, const InFlightMessage& message) {
+  return int64_t{std::max(0, original.reconsume_times)} + message.redeliveries;
 }
 
 std::string OriginText(const PopQueue& queue, int64_t offset, const InFlightMessage& message) {
@@ -72,7 +76,7 @@ void AddRetryProperties(PutMessage& copy, const PopQueue& queue, const MessageVi
   add(property::kFirstPopTime, StrCat(message.pop_ms));
   // This is the only record of the topic that the message was originally sent to.
   if (IsLightQueue(queue.queue.topic)) add(property::kRetryTopic, original.topic);
-  if (message.copy_target != PopCopyTarget::kDeadLetters) return;
+  if (message.copy_target != PopCopyTarget::kDeadLetters) return add(kOriginGroupProperty, queue.group);
   add(property::kRetryTopic, proto::PoppedTopic(queue.queue.topic, queue.group));
   add(property::kOriginMessageId, EncodeOffsetMessageId({original.store_host, original.log_offset}));
 }
@@ -176,7 +180,7 @@ bool PopRetries::AckLate(PopMessageRef ref, int64_t handle_ms) {
 
 void PopRetries::Remove(PopQueue& queue, OffsetRun offsets) {
   deps_.tracker.Remove(queue, offsets);
-  if (queue.ordered) deps_.on_ordered_queue_unblocked(queue);
+  if (queue.ordered || !queue.message_groups.ready().empty()) deps_.on_ordered_queue_unblocked(queue);
 }
 
 bool PopRetries::waits_for_log() const {
@@ -312,6 +316,10 @@ std::optional<PopRetries::Copy> PopRetries::BeginCopy(const PopMessageRef& ref, 
     disk_turns_.Add(queue.group, ref);
     return std::nullopt;
   }
+  if (original->ok()) {
+    ExemptIfDoubtful(ref, (*original)->view, message);
+    if (RetriesInPlace(ref, **original, message)) return std::nullopt;
+  }
   auto append = original->ok() ? BuildCopy(queue, offset, (*original)->view, message)
                                : Result<store::AppendRequest>(original->status());
   if (!append.ok()) {
@@ -322,6 +330,37 @@ std::optional<PopRetries::Copy> PopRetries::BeginCopy(const PopMessageRef& ref, 
   deps_.tracker.Put(queue, offset, message);
   copying_bytes_ += append->draft.bytes.size();
   return Copy{ref, *std::move(append)};
+}
+
+void PopRetries::ExemptIfDoubtful(const PopMessageRef& ref, const MessageView& original,
+                                  InFlightMessage& message) {
+  const PopQueue& queue = *deps_.tracker.Find(ref.queue);
+  const bool in_backlog =
+      message.consumer != nullptr && message.consumer->IsStillInLocalQueue({message.batch, ref.offset});
+  if (in_backlog) deps_.counters.expired_in_backlog.Add(queue.group, deps_.service.env.clock().Monotonic());
+  if ((in_backlog || message.inherited) && RetriesOf(original, message) >= DoubtfulRetriesMax(queue))
+    message.skip_retry_count = true;
+}
+
+bool PopRetries::IsLastAttempt(const PopQueue& queue, const MessageView& original,
+                               const InFlightMessage& message) const {
+  return !message.skip_retry_count && RetriesOf(original, message) >= RetriesMax(queue);
+}
+
+// The later messages of its message group would overtake a copy. That is still better than losing the message
+// to retention.
+bool PopRetries::RetriesInPlace(const PopMessageRef& ref, const StoredMessage& original,
+                                InFlightMessage& message) {
+  PopQueue& queue = *deps_.tracker.Find(ref.queue);
+  if (queue.ordered || !OrdersMessageGroups(queue.queue.topic)) return false;
+  message.message_group = MessageGroupOf(original.record.view());
+  if (message.message_group == MessageGroup::kNone || IsLastAttempt(queue, original.view, message) ||
+      in_expiring_segment_.contains(ref))
+    return false;
+  deps_.tracker.Put(queue, ref.offset, message);
+  if (!message.skip_retry_count) deps_.counters.expired.Add();
+  deps_.on_ordered_queue_unblocked(queue);
+  return true;
 }
 
 // The message stays in flight meanwhile, so the wait costs no attempt. It must not hold up retention.
@@ -348,15 +387,10 @@ void PopRetries::ExemptLaterMessages(PopQueue& queue) {
 Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_t offset,
                                                    const MessageView& original, InFlightMessage& message) {
   const auto options = deps_.service.options.Get();
-  const int64_t retries = int64_t{std::max(0, original.reconsume_times)} + message.redeliveries;
-  message.copy_target = RetryTargetOf(queue, *options);
-  const bool in_backlog =
-      message.consumer != nullptr && message.consumer->IsStillInLocalQueue({message.batch, offset});
-  if (in_backlog) deps_.counters.expired_in_backlog.Add(queue.group, deps_.service.env.clock().Monotonic());
-  if ((in_backlog || message.inherited) && retries >= DoubtfulRetriesMax(queue))
-    message.skip_retry_count = true;
-  const bool last_attempt = !message.skip_retry_count && retries >= RetriesMax(queue);
-  if (last_attempt || queue.ordered) message.copy_target = PopCopyTarget::kDeadLetters;
+  const int64_t retries = RetriesOf(original, message);
+  message.copy_target = RetryTargetOf(queue, deps_.service);
+  if (IsLastAttempt(queue, original, message) || queue.ordered)
+    message.copy_target = PopCopyTarget::kDeadLetters;
   const QueueKey target = CopyQueueOf(queue, message.copy_target);
   if (const Status prepared = PrepareTopic(queue, message); !prepared.ok()) {
     return Status(StatusCode::kResourceExhausted,
@@ -514,7 +548,7 @@ bool PopRetries::NeedsLogBelow(LogOffset end) {
   });
   for (const PopMessageRef& ref : in_expiring_segment_) {
     InFlightMessage message = *deps_.tracker.Find(ref);
-    if (message.due == kNever || message.invisible_until() <= now) continue;
+    if (message.copy_target != PopCopyTarget::kNone || message.invisible_until() <= now) continue;
     message.ExpireAt(now);
     message.skip_retry_count = true;
     deps_.tracker.PutUnlogged(*deps_.tracker.Find(ref.queue), ref.offset, message);

@@ -29,8 +29,8 @@ struct PopCounters {
 };
 
 // Completes deliveries when they are acknowledged or their invisible time expires. An expired message is
-// copied to the group's retry topic or dead-letter queue. In an ordered queue it stays in place until its
-// last attempt.
+// copied to the group's retry topic or dead-letter queue. In an ordered queue, or if it has a message group,
+// it stays in place until its last attempt.
 //
 // Threads: the pop service's executor.
 // Invariants:
@@ -43,7 +43,7 @@ class PopRetries final {
     PopJournal& journal;
     PopTracker& tracker;
     PopCounters& counters;
-    // Called when an ordered queue may have messages for the next pop.
+    // Called when an ordered queue or a message group may have messages for the next pop.
     UniqueFunction<void(const PopQueue&)> on_ordered_queue_unblocked;
   };
   explicit PopRetries(Dependencies deps) : deps_(std::move(deps)) {}
@@ -93,6 +93,11 @@ class PopRetries final {
   void FindMessagesBelow(LogOffset end);
   std::optional<Copy> ExpireOne(PopQueue& queue, int64_t offset, Original original);
   std::optional<Copy> BeginCopy(const PopMessageRef& ref, InFlightMessage message, Original original);
+  void ExemptIfDoubtful(const PopMessageRef& ref, const MessageView& original, InFlightMessage& message);
+  bool IsLastAttempt(const PopQueue& queue, const MessageView& original,
+                     const InFlightMessage& message) const;
+  // Makes a message that has a message group wait for the next pop. Returns false if it must be copied.
+  bool RetriesInPlace(const PopMessageRef& ref, const StoredMessage& original, InFlightMessage& message);
   void ExemptLaterMessages(PopQueue& queue);
   Result<store::AppendRequest> BuildCopy(const PopQueue& queue, int64_t offset, const MessageView& original,
                                          InFlightMessage& message);

@@ -2,12 +2,17 @@
 #include "broker/pop/pop_search.h"
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <utility>
 
+#include "broker/message/popped_retry.h"
+#include "broker/message/retry_owners.h"
 #include "broker/metadata/attributes.h"
+#include "broker/pop/limits.h"
 #include "common/base/injected_bug.h"
 #include "common/base/random.h"
 #include "common/base/strings.h"
@@ -28,6 +33,8 @@ constexpr int64_t kNotificationScanMax = 64;
 // How many lite queues one search may read, and how many it may find consumed or blocked.
 constexpr int kLiteSearchesMax = 2 * proto::kPopMessagesMax;
 constexpr int kLiteRemovalsMax = 4096;
+// How many in-flight messages one search may read for their message group.
+constexpr int kMessageGroupReadsMax = 256;
 
 // First selects the messages, and delivers them only if no read has missed.
 class Searcher final {
@@ -67,6 +74,9 @@ class Searcher final {
     int64_t next = 0;                                   // The new PopQueue::next.
     std::vector<std::pair<int64_t, Bytes>> messages{};  // Offsets and records.
     size_t redelivered = 0;  // This many of the first messages are already in flight.
+    // The new messages that have a message group: those in `messages`, and those that must wait.
+    std::map<int64_t, MessageGroup> delivered_groups{};
+    std::map<int64_t, MessageGroup> waiting{};
   };
 
   void ApplyConsumerWindow() {
@@ -207,6 +217,7 @@ class Searcher final {
     if (IsOrderedQueueBlocked(*queue)) return;
     if (!poll_.ordered) search_.tracker.SetOrder(*queue, std::nullopt);
     Selection selection{*queue, queue->next};
+    if (!poll_.ordered) SelectNextOfMessageGroups(selection);
     if (!poll_.ordered || SelectInFlight(selection)) SelectNew(selection, range);
     result_.header.rest_num += std::max<int64_t>(0, range.max.value - selection.next);
     const bool empty = selection.messages.empty();
@@ -222,12 +233,13 @@ class Searcher final {
     proto::PoppedQueue popped{.source = proto::PopSourceOf(key.topic), .queue_id = key.queue_id};
     popped.offsets.reserve(selection.messages.size());
     const size_t bytes_before = result_.bytes;
+    if (!selection.messages.empty() || !selection.waiting.empty()) IdentifyConsumer();
+    if (!selection.messages.empty() && !poll_.ordered)
+      new_delivery_.batch = new_delivery_.consumer->NextBatch();
     Redeliver(selection, popped);
     for (auto& [offset, record] : std::span(selection.messages).subspan(selection.redelivered))
       AddToReply(queue, offset, 0, std::move(record), popped);
-    const auto delivered = std::span(popped.offsets).subspan(selection.redelivered);
-    if (!delivered.empty() && !poll_.ordered) new_delivery_.batch = new_delivery_.consumer->NextBatch();
-    search_.tracker.Put(queue, delivered, new_delivery_);
+    PutInFlight(selection, std::span(popped.offsets).subspan(selection.redelivered));
     search_.tracker.Advance(queue, selection.next);
     if (popped.offsets.empty()) return;
     result_.delivered.emplace_back(queue.id, OffsetRun{popped.offsets.front(), popped.offsets.back() + 1});
@@ -238,6 +250,23 @@ class Searcher final {
                                      .messages = std::ssize(popped.offsets),
                                      .bytes = static_cast<int64_t>(result_.bytes - bytes_before),
                                      .requested_topic = poll_.topic});
+  }
+
+  void PutInFlight(const Selection& selection, std::span<const int64_t> delivered) {
+    const auto& groups = selection.delivered_groups;
+    if (groups.empty()) search_.tracker.Put(selection.queue, delivered, new_delivery_);
+    for (const int64_t offset : delivered.first(groups.empty() ? 0 : delivered.size())) {
+      InFlightMessage message = new_delivery_;
+      if (groups.contains(offset)) message.message_group = groups.at(offset);
+      search_.tracker.Put(selection.queue, offset, message);
+    }
+    for (const auto& [offset, group] : selection.waiting) {
+      search_.tracker.Put(selection.queue, offset,
+                          {.due = kNever,
+                           .skip_retry_count = true,
+                           .consumer = new_delivery_.consumer,
+                           .message_group = group});
+    }
   }
 
   bool IsRetryQueue(const PopQueue& queue) const { return !queue.lite && queue.queue.topic != poll_.topic; }
@@ -290,7 +319,7 @@ class Searcher final {
                                       .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
                                       .messages_max_cold = options->max_transfer_count_in_disk,
                                       .hot_bytes = HotBytesOf(*options)},
-                                     poll_.filter);
+                                     WithoutForeignRetries(poll_.filter, {poll_.group, from.queue.topic}));
     if (slice) RecordArchiveRead(slice->blocked);
     return slice;
   }
@@ -312,7 +341,8 @@ class Searcher final {
     const PopReads::Position from{key, queue != nullptr ? queue->id : 0, std::max(next, range.min.value)};
     const int64_t rest = std::max<int64_t>(0, range.max.value - from.offset);
     if (poll_.kind == PopPoll::Kind::kNotification) {
-      const bool redelivers = poll_.ordered && queue != nullptr && !queue->in_flight.empty();
+      const bool redelivers = queue != nullptr && !(poll_.ordered ? queue->in_flight.empty()
+                                                                  : queue->message_groups.ready().empty());
       result_.messages_available =
           redelivers ||
           (rest > 0 && (poll_.filter == nullptr || rest > kNotificationScanMax || MayMatch(from, range.max)));
@@ -339,8 +369,8 @@ class Searcher final {
       const Result<size_t> capacity = search_.tracker.RemainingCapacity(queue, search_.request.holder().user);
       if (!capacity.ok()) result_.limit_reason = capacity.status().text();
       if (!capacity.ok() || *capacity <= selected_new_count_) return;
-      result_.stopped_early = empty_reads_ >= kEmptyReadsMax;
-      if (result_.stopped_early) return;
+      result_.stopped_early |= empty_reads_ >= kEmptyReadsMax;
+      if (empty_reads_ >= kEmptyReadsMax) return;
       auto slice = Read({queue.queue, queue.id, selection.next},
                         std::min(*capacity - selected_new_count_, RemainingCount(selection)));
       if (!slice || slice->next_begin.value <= selection.next) return;
@@ -349,12 +379,62 @@ class Searcher final {
       for (size_t i = 0; i < slice->offsets.size(); ++i) {
         const int64_t offset = slice->offsets[i].value;
         if (queue.cancelled_copies.contains(offset)) continue;
-        Count(slice->records[i]);
-        ++selected_new_count_;
-        selection.messages.emplace_back(offset, std::move(slice->records[i]));
+        if (SelectOrPass(selection, offset, std::move(slice->records[i]))) continue;
+        selection.next = offset;
+        return;
       }
       if (selection.messages.size() > selection.redelivered) return;
       ++empty_reads_;
+    }
+  }
+
+  // Selects a new message, or lets it wait behind its message group. Returns false if it can do neither now.
+  bool SelectOrPass(Selection& selection, int64_t offset, Bytes record) {
+    const bool by_group = !poll_.ordered && OrdersMessageGroups(selection.queue.queue.topic);
+    const MessageGroup group = by_group ? MessageGroupOf(record.view()) : MessageGroup::kNone;
+    if (group != MessageGroup::kNone) {
+      if (!ReadUnknownMessageGroups(selection.queue)) return false;
+      const MessageGroupIndex& in_flight = selection.queue.message_groups;
+      if (in_flight.First(group) ||
+          std::ranges::contains(std::views::values(selection.delivered_groups), group)) {
+        if (in_flight.waiting_count() + selection.waiting.size() >= limits::kPopWaitingPerQueueMax)
+          return false;
+        selection.waiting.emplace(offset, group);
+        ++selected_new_count_;
+        return true;
+      }
+      selection.delivered_groups.emplace(offset, group);
+    }
+    Count(record);
+    ++selected_new_count_;
+    selection.messages.emplace_back(offset, std::move(record));
+    return true;
+  }
+
+  // Any message that an earlier master has left in flight may precede a group's next one. Returns whether all
+  // have been read.
+  bool ReadUnknownMessageGroups(PopQueue& queue) {
+    while (const auto offset = queue.message_groups.First(MessageGroup::kUnknown)) {
+      if (++message_group_reads_ > kMessageGroupReadsMax) {
+        result_.stopped_early = true;
+        return false;
+      }
+      const auto read = search_.reads.Message({queue.queue, queue.id, *offset});
+      if (!read || (!read->ok() && !IsPermanentReadError(read->status()))) return false;
+      InFlightMessage message = queue.FindRun(*offset)->message;
+      message.message_group = read->ok() ? MessageGroupOf((*read)->record.view()) : MessageGroup::kNone;
+      search_.tracker.PutUnlogged(queue, *offset, message);
+    }
+    return true;
+  }
+
+  void SelectNextOfMessageGroups(Selection& selection) {
+    const auto& ready = selection.queue.message_groups.ready();
+    if (ready.empty() || !ReadUnknownMessageGroups(selection.queue)) return;
+    for (auto next = ready.begin(); next != ready.end();) {
+      const int64_t offset = *next;
+      if (!SelectAgain(selection, offset)) return;
+      next = ready.upper_bound(offset);
     }
   }
 
@@ -363,25 +443,32 @@ class Searcher final {
   bool SelectInFlight(Selection& selection) {
     PopQueue& queue = selection.queue;
     for (auto item = queue.FirstAtOrAfter(0); item; item = queue.FirstAtOrAfter(item->offset + 1)) {
-      if (RemainingCount(selection) == 0) return false;
-      auto read = search_.reads.Message({queue.queue, queue.id, item->offset});
-      if (!read) return false;
-      Result<StoredMessage>& message = *read;
-      if (!message.ok()) {
-        const StatusCode code = message.status().code();
-        if (code == StatusCode::kBusy) RecordArchiveRead(store::Blocked::kDownloading);
-        if (code == StatusCode::kUnavailable) RecordArchiveRead(store::Blocked::kArchiveFailed);
-        if (!IsPermanentReadError(message.status())) return false;
-        search_.counters.lost.Add();
-        ++lost_count_;
-        search_.tracker.Remove(queue, item->offset);
-        continue;
-      }
-      Count(message->record);
-      ++selection.redelivered;
-      selection.messages.emplace_back(item->offset, std::move(message->record));
+      if (!SelectAgain(selection, item->offset)) return false;
     }
     return !IsRepeatedAttempt(queue) || queue.in_flight.empty();
+  }
+
+  // Selects an in-flight message, or drops it if it is lost. Returns false if it can do neither now.
+  bool SelectAgain(Selection& selection, int64_t offset) {
+    PopQueue& queue = selection.queue;
+    if (RemainingCount(selection) == 0) return false;
+    auto read = search_.reads.Message({queue.queue, queue.id, offset});
+    if (!read) return false;
+    Result<StoredMessage>& message = *read;
+    if (!message.ok()) {
+      const StatusCode code = message.status().code();
+      if (code == StatusCode::kBusy) RecordArchiveRead(store::Blocked::kDownloading);
+      if (code == StatusCode::kUnavailable) RecordArchiveRead(store::Blocked::kArchiveFailed);
+      if (!IsPermanentReadError(message.status())) return false;
+      search_.counters.lost.Add();
+      ++lost_count_;
+      search_.tracker.Remove(queue, offset);
+      return true;
+    }
+    Count(message->record);
+    ++selection.redelivered;
+    selection.messages.emplace_back(offset, std::move(message->record));
+    return true;
   }
 
   void Redeliver(Selection& selection, proto::PoppedQueue& popped) {
@@ -400,23 +487,25 @@ class Searcher final {
       AddToReply(queue, offset, redeliveries, std::move(record), popped);
       InFlightMessage redelivery = new_delivery_;
       redelivery.redeliveries = redeliveries;
+      redelivery.message_group = before.message_group;
       search_.tracker.Put(queue, offset, redelivery);
     }
+  }
+
+  void IdentifyConsumer() {
+    if (new_delivery_.consumer != nullptr) return;
+    new_delivery_.consumer = search_.tracker.consumers().FindOrCreate(search_.request, poll_.group);
+    new_delivery_.consumer->window().set_invisible(poll_.invisible);
+    new_delivery_.completed_before = new_delivery_.consumer->window().completed();
+    if (poll_.lease_holder.empty()) return;
+    new_delivery_.lease.holder = search_.tracker.lease_holders().FindOrCreate(
+        {poll_.group, new_delivery_.consumer->user(), poll_.lease_holder});
+    result_.header.orbitmq_leasable = true;
   }
 
   // Adds a message to the reply. The caller must add it to the tracker.
   void AddToReply(PopQueue& queue, int64_t offset, int32_t redeliveries, Bytes record,
                   proto::PoppedQueue& popped) {
-    if (new_delivery_.consumer == nullptr) {
-      new_delivery_.consumer = search_.tracker.consumers().FindOrCreate(search_.request, poll_.group);
-      new_delivery_.consumer->window().set_invisible(poll_.invisible);
-      new_delivery_.completed_before = new_delivery_.consumer->window().completed();
-      if (!poll_.lease_holder.empty()) {
-        new_delivery_.lease.holder = search_.tracker.lease_holders().FindOrCreate(
-            {poll_.group, new_delivery_.consumer->user(), poll_.lease_holder});
-        result_.header.orbitmq_leasable = true;
-      }
-    }
     if (poll_.ordered) {
       search_.tracker.SetOrder(queue, poll_.attempt_id);
       popped.order_counts.push_back(redeliveries);
@@ -424,37 +513,16 @@ class Searcher final {
     if (popped.offsets.empty()) popped.start_offset = offset;
     popped.offsets.push_back(offset);
     if (queue.lite) proto::AddLiteOrderCount(result_.header, offset, redeliveries);
-    Add(IsRetryQueue(queue) ? RewriteRetryRecord(std::move(record), popped) : std::move(record));
+    // Clients read the counts in the header only after an ordered pop.
+    const int32_t added_retries = poll_.ordered ? 0 : redeliveries;
+    if (!IsRetryQueue(queue) && added_retries == 0) return Add(std::move(record));
+    Add(AsPoppedRetry(std::move(record),
+                      {poll_.topic, search_.service.identity.name, result_.header, popped, added_retries}));
   }
 
   void Add(Bytes record) {
     result_.bytes += record.size();
     result_.records.push_back(std::move(record));
-  }
-
-  // As in Apache's broker, a retry is returned under the topic that the consumer requested and carries its
-  // receipt handle. If that does not fit, the record is returned unchanged and the client derives the handle
-  // from its topic.
-  Bytes RewriteRetryRecord(Bytes record, const proto::PoppedQueue& popped) const {
-    const auto stored = DecodeMessage(record.view(), BodyCheck::kVerifyCrc);
-    if (!stored.ok()) return record;
-    PutMessage rewritten = CopyStoredMessage(*stored, {poll_.topic, popped.queue_id});
-    RemoveProperty(rewritten.properties, kPopOriginProperty);
-    SetProperty(rewritten.properties, property::kPopCk,
-                proto::EncodePopHandle({.start_offset = popped.start_offset,
-                                        .pop_time_ms = result_.header.pop_time,
-                                        .invisible_ms = result_.header.invisible_time,
-                                        .revive_queue = result_.header.revive_qid,
-                                        .source = popped.source,
-                                        .broker_name = search_.service.identity.name,
-                                        .queue_id = popped.queue_id,
-                                        .offset = popped.offsets.back()}));
-    RecordDraft draft;
-    draft.crc = RecordCrc::kNone;
-    if (!EncodeMessage(rewritten, draft).ok()) return record;
-    PatchRecord(draft.bytes.data(), {stored->queue_offset, stored->log_offset, stored->store_time},
-                draft.crc);
-    return Bytes(std::move(draft.bytes));
   }
 
   const PopSearch& search_;
@@ -470,6 +538,7 @@ class Searcher final {
   PopSearchResult result_;
   InFlightMessage new_delivery_;
   int empty_reads_ = 0;
+  int message_group_reads_ = 0;
   int lost_count_ = 0;
 };
 

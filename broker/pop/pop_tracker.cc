@@ -212,6 +212,11 @@ void PopTracker::PutUnlogged(PopQueue& queue, int64_t offset, const InFlightMess
 void PopTracker::Insert(PopQueue& queue, const InFlightRun& run) {
   if (run.offsets.begin < queue.next) Erase(queue, run.offsets);
   IndexRun(queue, run);
+  if (const InFlightMessage& message = run.message; message.message_group != MessageGroup::kNone) {
+    const bool waits = message.due == kNever && message.copy_target == PopCopyTarget::kNone;
+    for (int64_t offset = run.offsets.begin; offset < run.offsets.end; ++offset)
+      queue.message_groups.Add(message.message_group, offset, waits);
+  }
   const auto count = static_cast<size_t>(run.offsets.end - run.offsets.begin);
   size_ += count;
   queue.in_flight_count += static_cast<int32_t>(count);
@@ -254,6 +259,8 @@ void PopTracker::Erase(PopQueue& queue, OffsetRun offsets) {
     const int64_t erased = std::min(end, offsets.end) - std::max(begin, offsets.begin);
     count += static_cast<size_t>(erased);
     CountForConsumer(run.message, -erased);
+    for (int64_t i = 0; i < erased && run.message.message_group != MessageGroup::kNone; ++i)
+      queue.message_groups.Remove(run.message.message_group, std::max(begin, offsets.begin) + i);
     if (begin < offsets.begin) IndexRun(queue, {{begin, offsets.begin}, run.message});
     if (end > offsets.end) {
       run.offsets.begin = offsets.end;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/pop/lite_subscriptions.h"
+#include "broker/pop/message_groups.h"
 #include "broker/pop/pop_consumers.h"
 #include "broker/pop/pop_journal.h"
 #include "broker/pop/pop_leases.h"
@@ -42,15 +43,16 @@ struct OffsetRun {
   int64_t end = 0;
 };
 
-// A message that has been delivered to a consumer but not acknowledged.
+// A message that has been delivered to a consumer but not acknowledged, or that a pop has passed because an
+// earlier message of its message group is in flight.
 struct InFlightMessage {
   // The popTime of the first and the latest receipt handle of this delivery.
   int64_t pop_ms = 0;
   int64_t renewed_ms = 0;
   // When the invisible time expires. kNever: it has expired, and the message is being copied or, in an
-  // ordered queue, is waiting for the next pop.
+  // ordered queue or a message group, is waiting for the next pop.
   MonoTime due{};
-  int32_t redeliveries = 0;       // Ordered queues only: the number of earlier deliveries.
+  int32_t redeliveries = 0;       // The number of earlier deliveries from this queue.
   bool skip_retry_count = false;  // The next delivery does not count as a retry.
   bool inherited = false;         // It was in flight when its master stopped, so its ack may have been lost.
   // It has expired, but is not due again until its record has been read from the disk. Not journaled.
@@ -64,6 +66,7 @@ struct InFlightMessage {
   MonoTime first_due = kNever;
   uint64_t completed_before = 0;
   PopLease lease{};
+  MessageGroup message_group = MessageGroup::kNone;  // Set by unordered pops. Not journaled.
 
   // `due`, or later if a lease extends it. A heartbeat does not touch the messages; `due` catches up on
   // expiry.
@@ -106,7 +109,8 @@ struct PopQueue {
   int64_t next = 0;  // The first offset that no pop has scanned.
   // All below `next`. Keyed by end offset, which does not change while acks arrive in order.
   std::map<int64_t, InFlightRun> in_flight{};
-  int32_t in_flight_count = 0;  // The number of messages in `in_flight`.
+  int32_t in_flight_count = 0;         // The number of messages in `in_flight`.
+  MessageGroupIndex message_groups{};  // Of the messages in `in_flight`.
   std::set<int64_t>
       cancelled_copies{};    // Retry copies at or above `next` whose originals were acknowledged late.
   bool ordered = false;      // Whether the last pop was ordered.

@@ -79,9 +79,11 @@ orbitmq_test(NAME broker_features_test
     metadata/table_journal_test.cc
     pop/apache_revive_log_test.cc
     pop/lite_delivery_test.cc
+    pop/message_group_test.cc
     pop/pop_model_test.cc
     pop/pop_restart_test.cc
     pop/pop_service_test.cc
+    pop/retry_owner_test.cc
     replication/missing_slave_test.cc
     requests/assignment_test.cc
     requests/dead_letters_test.cc

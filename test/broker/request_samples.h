@@ -208,6 +208,7 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kReleaseInFlightMessages, Sample<proto::ReleaseInFlightRequestHeader>},
     {Code::kUpdateLease, Sample<proto::UpdateLeaseRequestHeader>},
     {Code::kReportGrpcUse, Sample<proto::ReportGrpcUseRequestHeader>},
+    {Code::kClaimTopic, Sample<proto::ClaimTopicRequestHeader>},
     {Code::kPurgeTopic, Sample<proto::DeleteTopicRequestHeader>},
     {Code::kGetEndedTransactions, SampleWithoutHeader},
     {Code::kGetOpenTransactions, SampleWithoutHeader},

@@ -15,6 +15,7 @@ orbitmq_test(NAME grpc_test
     hostile_peer_test.cc
     lease_test.cc
     lite_test.cc
+    namespace_test.cc
     producer_test.cc
     protobuf_test.cc
     sync_count_test.cc

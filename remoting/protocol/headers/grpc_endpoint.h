@@ -61,4 +61,18 @@ struct ReportGrpcUseRequestHeader {
                  ORBITMQ_OPTIONAL(oversized_bytes))
 };
 
+// CLAIM_TOPIC (900270): sets the topic's attribute grpc.namespace to `owner`, unless it is set.
+struct ClaimTopicRequestHeader {
+  std::string topic{};
+  std::string owner{};
+  int32_t new_queue_nums = 0;  // If positive, a missing topic is created as if by a send.
+  ORBITMQ_FIELDS(ClaimTopicRequestHeader, ORBITMQ_REQUIRED(topic), ORBITMQ_REQUIRED(owner),
+                 ORBITMQ_OPTIONAL(new_queue_nums))
+};
+
+struct ClaimTopicResponseHeader {
+  std::string owner{};  // The attribute's value after the request.
+  ORBITMQ_FIELDS(ClaimTopicResponseHeader, ORBITMQ_REQUIRED(owner))
+};
+
 }  // namespace orbitmq::proto

@@ -151,6 +151,11 @@ class AckGateTest : public ControllerModeTest {
             code, proto::UpdateLeaseRequestHeader{"G", "client",
                                                   static_cast<int32_t>(proto::LeaseAction::kRelease)});
       }
+      case Code::kClaimTopic:
+        EXPECT_EQ(
+            CallForCode(at_controller_, Code::kRaiseFormatLevel, proto::RaiseFormatLevelRequestHeader{3}), 0);
+        RunSeconds(6);
+        return proto::MakeRequest(code, proto::ClaimTopicRequestHeader{"T", "prod"});
       case Code::kMoveTimers:
         return proto::MakeRequest(
             code, proto::MoveTimersRequestHeader{

@@ -120,6 +120,26 @@ Status RunTopicRoute(Session& session) {
   return {};
 }
 
+// Prints nothing for a topic that no gRPC namespace has.
+void PrintGrpcNamespaces(Session& session, const std::string& topic, const proto::TopicStatsTable& stats) {
+  const auto route = session.cluster().Route(session.args().Text("cluster", topic));
+  if (!route.ok()) return session.Warn(route.status().ToString());
+  std::map<std::string, std::string> by_broker;
+  for (const proto::BrokerData& broker : route->broker_datas) {
+    const auto address = SelectAddress(broker);
+    // A broker without statistics has been reported already.
+    if (!address || !stats.offset_table.contains({topic, broker.broker_name, 0})) continue;
+    const auto config = session.admin().Call(&net::AdminStub::FindTopic, *address, topic);
+    if (!config.ok()) session.Warn(StrCat("cannot read the topic's attributes: ", config.status().text()));
+    if (!config.ok() || !*config) continue;
+    const auto name = (*config)->attributes.find("grpc.namespace");
+    if (name == (*config)->attributes.end()) continue;
+    session.out().Line(StrCat("gRPC namespace on ", broker.broker_name, ": ", Printable(name->second)));
+    by_broker.emplace(broker.broker_name, name->second);
+  }
+  if (!by_broker.empty()) session.out().JsonField("grpcNamespaces", Json::ObjectOf(by_broker));
+}
+
 Status RunTopicStatus(Session& session) {
   const std::string topic = session.args().Text("topic");
   const auto stats = FetchTopicStats(session.cluster(), topic, session.args().Text("cluster", topic));
@@ -142,6 +162,7 @@ Status RunTopicStatus(Session& session) {
                       session.out().for_people()
                           ? StrCat(JavaFixed(all.topic_put_tps, 2), " messages per second")
                           : StrCat("Topic Put TPS: ", tps));
+  PrintGrpcNamespaces(session, topic, all);
   return {};
 }
 

@@ -284,6 +284,7 @@ constexpr CliOption kUpdateTopic[] = {
     kOneCluster,
     {"a", "attributes", ValueKind::kText, Need::kOptional,
      "comma-separated attribute changes: +key=value sets, -key removes. Keys include message.type, "
+     "grpc.namespace (the only namespace whose gRPC clients may use the topic, or * for all), "
      "lite.topic.expiration (idle minutes after which a lite topic expires), "
      "reserve.time (hours to keep the messages, or a duration such as 7d) and dedup.window (seconds, from 0 "
      "to 86400, within which a "
