@@ -354,6 +354,10 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
         changes.find(proto::kDedupWindowAttribute) != changes.npos) {
       return can_deduplicate;
     }
+    if (!NamespaceOf(config.attributes).empty() && changes.contains(kNamespaceAttribute)) {
+      if (Status enabled = CheckNamespaceFormatLevel(deps_.format_level.active()); !enabled.ok())
+        return enabled;
+    }
     const bool was_lite_parent = !creating && proto::IsLiteParent(found->second->config);
     if (!can_have_lite_topics.ok() && !was_lite_parent && proto::IsLiteParent(config))
       return can_have_lite_topics;
