@@ -37,6 +37,10 @@ orbitmq_module(NAME broker
     access/user_connections.cc
     clients/client_entry.cc
     clients/client_table.cc
+    clients/disagreement_tracker.cc
+    clients/filter_disagreements.cc
+    clients/filter_hold.cc
+    clients/subscription_entry.cc
     clients/draining_queues.cc
     clients/member_notifier.cc
     clients/parked_requests.cc

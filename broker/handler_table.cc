@@ -364,7 +364,7 @@ Handlers::Handlers(const Dependencies& p)
                [&time = p.promotion_time] {
                  return ClientHandler::PromotionTimes{time.since_ms(), time.inherited_ms()};
                },
-               p.parked_requests, p.housekeeping}),
+               p.parked_requests, p.housekeeping, p.replica.deps.disk, p.replica.deps.format_level}),
       retry({p.env, p.options, p.identity, p.topics, p.groups, p.offsets, p.store, p.stats, p.quota_ledger,
              put}),
       assignment({p.options, p.groups.modes(), p.clients, p.replica.routes, p.assignment_executor}),
@@ -409,6 +409,7 @@ Handlers::Handlers(const Dependencies& p)
                     p.topics,
                     p.identity,
                     p.clients,
+                    p.groups,
                     p.services,
                     p.store,
                     p.stats,

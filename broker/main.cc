@@ -459,6 +459,8 @@ int CheckRestart(const process::Program& program) {
                              store::CheckFormatLevel(env->files(), options.store_path_root_dir)}) {
     if (!step.ok()) obstacles.push_back(net::FailureToStart(step));
   }
+  for (const std::string& warning : FindFilterWarnings(*env, options, {*listeners}))
+    std::fprintf(stderr, "mqbroker: warning: %s\n", warning.c_str());
   const Status verdict = net::RestartVerdict(obstacles, FLAGS_c);
   return verdict.ok() ? 0 : Fail(verdict);
 }

@@ -7,6 +7,7 @@
 
 #include "broker/admin/ha_admin.h"
 #include "broker/admin/retention_info.h"
+#include "broker/clients/filter_hold.h"
 #include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
 #include "broker/replication/second_copy.h"
@@ -442,6 +443,7 @@ void BrokerAdmin::AddStoreHealth(Table& table) const {
   table["recoveryMillis"] = StrCat(std::chrono::duration_cast<Millis>(recovery.took).count());
   table["recoveryOffsetsLowered"] = StrCat(deps_.offsets_lowered);
   grpc_warnings_.AddRuntimeInfo(table);
+  table.merge(HoldRuntimeInfo(deps_.clients, deps_.groups));
   // Report the first few duplicate client IDs, if there are any.
   constexpr size_t kDuplicatesShownMax = 10;
   std::vector<ClientTable::DuplicateId> duplicates = deps_.clients.FindDuplicateIds();

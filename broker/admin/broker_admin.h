@@ -43,6 +43,7 @@ class BrokerAdmin final {
     TopicTable& topics;
     const BrokerIdentity& identity;
     const ClientTable& clients;
+    const GroupTable& groups;
     const MasterServices& services;
     store::MessageStore& store;
     BrokerStats& stats;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/admin/archive_operations.h"
+#include "broker/clients/filter_hold.h"
 #include "common/base/strings.h"
 #include "common/env/file_system.h"
 #include "common/message/names.h"
@@ -389,6 +390,16 @@ void BrokerMetrics::AddConnections(Exposition& scrape) const {
                           {"version", Lower(proto::VersionName(std::get<1>(client_kind)))},
                           {"protocol_type", "remoting"}}),
                   count);
+  }
+  scrape.Family("rocketmq_consumer_conflicting_filters", Type::kGauge,
+                "Number of different filters that the group's members have for the topic, while that makes "
+                "the broker hold messages back.");
+  for (const auto& [group, topics] : HeldGroups(deps_.clients, deps_.groups)) {
+    for (const auto& [topic, filters] : topics) {
+      // A heartbeat can name any topic.
+      if (deps_.topics.Find(topic) != nullptr)
+        scrape.Sample(Labels(LabelsOf({topic, group})), std::ssize(*filters));
+    }
   }
   scrape.Family("rocketmq_consumer_connections", Type::kGauge, "Number of connected consumer group members.");
   for (const auto& [group, details] : deps_.clients.AllConsumers()) {

@@ -11,26 +11,11 @@
 namespace orbitmq::broker {
 namespace {
 
-// Compares everything except the version.
-bool SameSubscription(const SubscriptionData& a, const SubscriptionData& b) {
-  return a.topic == b.topic && a.sub_string == b.sub_string && a.expression_type == b.expression_type &&
-         a.class_filter_mode == b.class_filter_mode && a.tags_set == b.tags_set && a.code_set == b.code_set;
-}
-
 // After a client reconnects, heartbeats on its old connection stop within this time.
 constexpr Duration kDuplicateIdGracePeriod = std::chrono::seconds(5);
 
 // Memory per client and group, excluding the client id and subscriptions.
 constexpr size_t kMembershipBytes = 800;
-
-size_t SubscriptionBytes(const SubscriptionData& requested) {
-  constexpr size_t kEntry = 400;  // Includes the filter.
-  constexpr size_t kTag = 200;    // A tag is stored in two sets and in the filter.
-  size_t bytes =
-      kEntry + 2 * (requested.topic.size() + requested.sub_string.size()) + requested.expression_type.size();
-  for (const std::string& tag : requested.tags_set) bytes += kTag + 2 * tag.size();
-  return bytes + kTag * requested.code_set.size();
-}
 
 }  // namespace
 
@@ -93,11 +78,7 @@ ClientTable::MemberSubscriptions ClientTable::ParseSubscriptions(const proto::Co
                SameSubscription(group_entry->second.entry->data, requested)) {
       entry = group_entry->second.entry;
     } else {
-      auto filter = NewFilter(requested);
-      const size_t bytes =
-          SubscriptionBytes(requested) + (filter.ok() && *filter ? (*filter)->cost().bytes : 0);
-      entry = std::make_shared<const SubscriptionEntry>(
-          SubscriptionEntry{requested, std::move(filter), budget_.ForceTake(bytes)});
+      entry = NewSubscriptionEntry(requested, budget_);
     }
     announced.push_back({std::move(entry), requested.sub_version});
   }
@@ -549,6 +530,26 @@ std::map<std::string, ConsumerGroupDetails> ClientTable::AllConsumers() const {
   for (Shard& shard : shards_) {
     MutexLock lock(shard.mutex);
     for (auto& [name, group] : shard.consumers) all.emplace(name, DetailsOf(group));
+  }
+  return all;
+}
+
+std::vector<ClientTable::Subscriber> ClientTable::Subscribers(std::string_view group) const {
+  const Shard& shard = ShardOf(group);
+  MutexLock lock(shard.mutex);
+  const auto found = shard.consumers.find(group);
+  if (found == shard.consumers.end() || found->second.message_model == proto::MessageModel::kBroadcasting)
+    return {};
+  const auto& members = found->second.members;
+  const auto same = [](auto& a, auto& b) { return SameSubscription(a.entry->data, b.entry->data); };
+  const bool uniform = std::ranges::all_of(members, [&](const auto& member) {
+    return std::ranges::equal(member.second.subscriptions, members.begin()->second.subscriptions, same);
+  });
+  std::vector<Subscriber> all;
+  for (const auto& [peer, member] : members) {
+    for (const MemberSubscription& announced : member.subscriptions)
+      all.push_back({member.client.client_id, peer, member.last_change, announced.entry});
+    if (uniform) break;
   }
   return all;
 }

@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "broker/clients/client_entry.h"
+#include "broker/clients/filter_disagreements.h"
 #include "broker/clients/requesters.h"
+#include "broker/clients/subscription_entry.h"
 #include "broker/config/limits.h"
 #include "broker/metadata/topic_table.h"
 #include "common/base/clock.h"
@@ -22,14 +24,6 @@
 #include "remoting/rpc/rpc_server.h"
 
 namespace orbitmq::broker {
-
-// A subscription with its filter; immutable.
-struct SubscriptionEntry {
-  SubscriptionData data;     // Its version may come from any of the members that share this entry.
-  Result<FilterRef> filter;  // The compiled filter, or the compile error.
-  MemoryBudget::Units reservation;
-};
-using SubscriptionRef = std::shared_ptr<const SubscriptionEntry>;
 
 // The group state that a pull needs.
 struct GroupView {
@@ -124,6 +118,16 @@ class ClientTable final {
   std::vector<DuplicateId> FindDuplicateIds() const;
   // nullopt if no member is online.
   std::optional<ConsumerGroupDetails> Details(std::string_view group) const;
+  struct Subscriber {
+    std::string client_id;
+    uint64_t peer = 0;
+    uint64_t last_change = 0;  // Higher for a member whose subscriptions changed later.
+    SubscriptionRef subscription;
+  };
+  // Each subscription of each member of a clustering group, or only one member's if all have the same.
+  std::vector<Subscriber> Subscribers(std::string_view group) const;
+  FilterDisagreements& disagreements() { return disagreements_; }
+  const FilterDisagreements& disagreements() const { return disagreements_; }
   Requesters& requesters() { return requesters_; }
   std::vector<ClientEntry> Producers(std::string_view group) const;
   std::map<std::string, std::vector<ClientEntry>> AllProducers() const;
@@ -218,6 +222,7 @@ class ClientTable final {
   mutable std::array<Shard, kShards> shards_;
   std::array<PeerShard, kShards> peers_;
   Requesters requesters_;
+  FilterDisagreements disagreements_;
   std::atomic<bool> evicting_{false};  // EvictLargestClients runs on one thread at a time.
 };
 

@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/groups/filter_hold.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 
@@ -70,6 +71,7 @@ AttributeSchema GroupSchema() {
   namespace lite = proto::lite_attribute;
   std::vector<AttributeRule> rules = {
       {kPriorityFactorAttribute, true, {}, 0, kPriorityFactorMax, "a whole percentage from 0 to 100"},
+      {proto::kFilterHoldAttribute, true, {"true", "false"}},
       {.name = lite::kBindTopic, .check_text = CheckTopicName},
       {lite::kModel, true, {"Shared", "Exclusive"}},
       {.name = lite::kWildcard, .check_text = CheckWildcardValue},

@@ -13,6 +13,7 @@
 #include "remoting/protocol/bodies/groups/lock_epochs.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/rpc/replies.h"
+#include "store/api/store_files.h"
 
 namespace orbitmq::broker {
 
@@ -35,6 +36,19 @@ ClientEntry EntryOf(const net::ServerRequest& request, std::string client_id, co
 }
 
 }  // namespace
+
+ClientHandler::ClientHandler(Dependencies deps)
+    : deps_(std::move(deps)),
+      disagreements_(
+          {deps_.env, deps_.disk,
+           store::PathOf(deps_.options.Get()->store_path_root_dir, store::StoreFile::kFilterDisagreements),
+           deps_.format_level, deps_.groups, deps_.clients}) {}
+
+void ClientHandler::GroupChanged(const std::string& group, uint64_t unregistered) {
+  // First, because the notification makes the members take new queues.
+  disagreements_.GroupChanged(group, unregistered);
+  notifier_.GroupChanged(group);
+}
 
 void ClientHandler::Heartbeat(net::ServerRequest request) {
   const auto data = BodyOrReply<proto::HeartbeatData>(request);
@@ -106,10 +120,10 @@ Status ClientHandler::RegisterConsumer(const proto::HeartbeatData& heartbeat, co
                                                       {"client", client.client_id},
                                                       {"peer", client.peer->remote().ToString()}});
       WarnIfFilterInvalid(data, client);
+      GroupChanged(data.group_name);
       // The new subscription may match messages that the old one skipped.
       if (!BugInjected(Bug::kKeepOldFilter))
         deps_.parked_requests.WakeMember(client.peer->id(), data.group_name);
-      notifier_.GroupChanged(data.group_name);
       return {};
     case ClientTable::Membership::kUnchanged:
       return {};
@@ -149,7 +163,7 @@ void ClientHandler::EvictClientsIfOverBudget() {
         {{"peer", peer->remote().ToString()}, {"option", SpecOf(Limit::kClientMemory).option}});
     peer->Close();
   }
-  for (const std::string& group : eviction.changed_groups) notifier_.GroupChanged(group);
+  for (const std::string& group : eviction.changed_groups) GroupChanged(group);
 }
 
 void ClientHandler::Unregister(net::ServerRequest request) {
@@ -158,21 +172,22 @@ void ClientHandler::Unregister(net::ServerRequest request) {
   const uint64_t peer = request.peer()->id();
   if (!header->producer_group.empty()) deps_.clients.RemoveProducer(header->producer_group, peer);
   if (!header->consumer_group.empty() && deps_.clients.RemoveConsumer(header->consumer_group, peer)) {
-    notifier_.GroupChanged(header->consumer_group);
+    GroupChanged(header->consumer_group, peer);
   }
   ReplyOk(request);
 }
 
 void ClientHandler::PeerClosed(const net::Peer& peer) {
-  for (const std::string& group : deps_.clients.RemovePeer(peer.id())) notifier_.GroupChanged(group);
+  for (const std::string& group : deps_.clients.RemovePeer(peer.id())) GroupChanged(group);
 }
 
 void ClientHandler::Sweep() {
   const Millis timeout = deps_.options.Get()->channel_expired_timeout;
   for (const std::string& group : deps_.clients.RemoveExpired(timeout)) {
     deps_.env.log().Info("removed a client after a heartbeat timeout", {{"group", group}});
-    notifier_.GroupChanged(group);
+    GroupChanged(group);
   }
+  disagreements_.Sweep();
   deps_.locks.Sweep();
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/clients/client_table.h"
+#include "broker/clients/disagreement_tracker.h"
 #include "broker/clients/member_notifier.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/clients/queue_locks.h"
@@ -40,8 +41,10 @@ class ClientHandler final {
     std::function<PromotionTimes()> promotion_times;
     ParkedRequests& parked_requests;
     Executor& housekeeping;
+    Executor& disk;
+    const FormatLevel& format_level;
   };
-  explicit ClientHandler(Dependencies deps) : deps_(deps) {}
+  explicit ClientHandler(Dependencies deps);
 
   void Heartbeat(net::ServerRequest request);
   void Unregister(net::ServerRequest request);
@@ -61,11 +64,13 @@ class ClientHandler final {
                           const ClientEntry& client);
   void RecordRetrySubscription(const proto::ConsumerData& data, Holder creator);
   void EvictClientsIfOverBudget();
+  void GroupChanged(const std::string& group, uint64_t unregistered = 0);
   proto::ExtFields LockEpochs(std::string_view group, const std::set<MessageQueue>& granted) const;
   void WarnIfFilterInvalid(const proto::ConsumerData& data, const ClientEntry& client) const;
 
   Dependencies deps_;
   RequestFilters filters_{deps_.options};
+  DisagreementTracker disagreements_;
   MemberNotifier notifier_{
       {deps_.env.clock(), deps_.housekeeping, deps_.options, deps_.groups, deps_.clients}};
 };

@@ -247,6 +247,7 @@ std::optional<PullHandler::Rejection> PullHandler::SetFilter(Result<FilterRef> f
 std::optional<PullHandler::Rejection> PullHandler::FindFilter(const proto::SubscriptionGroupConfig& group,
                                                               PullJob& job) const {
   job.read.filter.reset();
+  job.announced_filter.reset();
   const GroupView view = deps_.clients.View(job.group, job.read.queue.topic, job.request.peer()->id());
   if (!group.consume_broadcast_enable && view.message_model == proto::MessageModel::kBroadcasting) {
     return Rejection{ResponseCode::kNoPermission,
@@ -259,6 +260,9 @@ std::optional<PullHandler::Rejection> PullHandler::FindFilter(const proto::Subsc
         StrCat("the consumer group[", job.group, "] is forbidden for topic[", job.read.queue.topic, "]"),
         kSubscriptionForbidden};
   }
+  // The client would drop whatever its unknown filter rejects.
+  if (!view.from_requester && FindHeldFilters(deps_.clients, deps_.groups, job.group, job.read.queue.topic))
+    return Rejection{ResponseCode::kSubscriptionNotLatest, "the consumer's subscription not latest", {}};
   if (view.subscription == nullptr) {
     // After a restart of the broker, Java 4.x clients register only with their next periodic heartbeat, and
     // Apache's broker rejects their pulls until then. Only that heartbeat shows whether they broadcast.
@@ -276,13 +280,27 @@ std::optional<PullHandler::Rejection> PullHandler::FindFilter(const proto::Subsc
     // heartbeat if the periodic one is in flight, and Apache's broker then rejects its pulls for up to 30 s.
     // OrbitMQ serves tag subscriptions unfiltered until the next heartbeat, because clients also check tags.
     // They do not evaluate SQL92.
+    if (view.from_requester && view.subscription->filter.ok())
+      job.announced_filter = *view.subscription->filter;
     if (job.is_tag_filter) return std::nullopt;
     return Rejection{ResponseCode::kSubscriptionNotLatest, "the consumer's subscription not latest", {}};
   }
   return SetFilter(filters_.Resolve(*view.subscription), job);
 }
 
+HoldRef PullHandler::FindHold(const PullJob& job) const {
+  const bool filtered = job.read.filter != nullptr;
+  const FilterRef& own = filtered ? job.read.filter : job.announced_filter;
+  if (own == nullptr) return nullptr;
+  auto members = FindHeldFilters(deps_.clients, deps_.groups, job.group, job.read.queue.topic);
+  if (members == nullptr) return nullptr;
+  return std::make_shared<const FilterHold>(
+      own, std::move(members),
+      filtered ? FilterHold::Delivery::kFiltered : FilterHold::Delivery::kUnfiltered);
+}
+
 void PullHandler::Read(PullJob job) {
+  job.read.hold = FindHold(job);
   if (auto slice = deps_.reads.TryReadInMemory(job.read))
     return RespondOrPark(std::move(job), *std::move(slice));
   QueueRead read = job.read;
@@ -329,7 +347,12 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
                   {ResponseCode::kFlowControl, "the consumer has not read earlier responses", {}});
   if (job.may_wait && !job.log_end_at_overflow && job.read.offset > slice.max.value)
     job.log_end_at_overflow = deps_.queues.watermarks().appended;
+  // To the client, the queue ends at a hold. "No matching message" would make it pull again immediately.
+  job.held = job.read.hold != nullptr && slice.status == ReadStatus::kNoMatchedMessage &&
+             slice.next_begin.value == job.read.offset;
+  if (job.held) slice.status = ReadStatus::kOffsetFoundNull;
   Decision decision = DecideResponse(job, *deps_.options.Get(), slice);
+  if (job.held) decision.wait_max = kHoldRecheckInterval;
   const MonoTime now = deps_.env.clock().Monotonic();
   if (!decision.wait || !job.may_wait || now >= job.deadline) {
     return Respond(std::move(job), std::move(slice), decision);
@@ -343,8 +366,9 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
 }
 
 Status PullHandler::Park(const std::shared_ptr<PullJob>& job) {
+  const int64_t awaited = job->held ? INT64_MAX : job->read.offset;  // New messages do not end a hold.
   ParkedRequests::Wait wait{.queue = job->read.queue,
-                            .offset = job->read.offset,
+                            .offset = awaited,
                             .filter = job->read.filter,
                             .group = job->group,
                             .topic_change_count = job->topic_change_count,
@@ -352,7 +376,7 @@ Status PullHandler::Park(const std::shared_ptr<PullJob>& job) {
                             .peer = job->request.peer()->id(),
                             .holder = job->request.holder()};
   auto wake = [this, job = job](ParkedRequests::Reason reason) { Wake(std::move(*job), reason); };
-  auto message_arrived = [&queues = deps_.queues, queue = job->read.queue, offset = job->read.offset] {
+  auto message_arrived = [&queues = deps_.queues, queue = job->read.queue, offset = awaited] {
     const auto range = queues.Range(queue);
     return range && offset < range->max.value;
   };
@@ -467,6 +491,7 @@ void PullHandler::Respond(PullJob job, store::QueueSlice slice, const Decision& 
     deps_.stats.RecordGetMiss();
   }
   std::string remark(StatusName(slice.status));
+  if (job.held) remark += "; the next message is for a member with another filter";
   if (decision.not_parked.code() == StatusCode::kResourceExhausted)
     StrAppend(remark, "; ", decision.not_parked.text());
   net::ReplyTyped(job.request, decision.code, header, std::move(remark),

@@ -68,8 +68,10 @@ class PullHandler final {
     // The end of the log when a waiting pull was first found to be beyond the end of its queue.
     std::optional<LogOffset> log_end_at_overflow{};
     bool awaited_archive = false;
+    bool held = false;  // The last read found only a message that another member wants.
     // read.filter and the members below are refreshed before each read.
     uint64_t topic_change_count = 0;  // ParkedRequests::topic_change_count() before the refresh.
+    FilterRef announced_filter{};     // The consumer's last known filter, if the pull is served unfiltered.
     int32_t topic_sys_flag = 0;
     int32_t group_sys_flag = 0;
     // From the group's configuration: the broker to read from, and the one to read from when far behind.
@@ -89,6 +91,7 @@ class PullHandler final {
   static std::optional<Rejection> SetFilter(Result<FilterRef> filter, PullJob& job);
   std::optional<Rejection> FindFilter(const proto::SubscriptionGroupConfig& group, PullJob& job) const;
   static void Reject(net::ServerRequest& request, Rejection rejection);
+  HoldRef FindHold(const PullJob& job) const;
   void Read(PullJob job);
   void AwaitArchive(PullJob job);
   // Responds with the result of the read, or parks the pull.

@@ -4,9 +4,18 @@
 #include <utility>
 
 namespace orbitmq::broker {
+namespace {
+
+const MessageFilter* FilterOf(const QueueRead& read) {
+  return read.hold == nullptr ? read.filter.get() : read.hold.get();
+}
+
+}  // namespace
 
 std::optional<store::QueueSlice> QueueReads::TryReadInMemory(const QueueRead& read) const {
-  return queues_.ReadInMemory(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get());
+  auto slice = queues_.ReadInMemory(read.queue, QueueOffset{read.offset}, LimitsOf(read), FilterOf(read));
+  if (slice && read.hold != nullptr) read.hold->Apply(*slice);
+  return slice;
 }
 
 void QueueReads::ReadFromDisk(QueueRead read, const std::string& group, Holder holder,
@@ -14,11 +23,13 @@ void QueueReads::ReadFromDisk(QueueRead read, const std::string& group, Holder h
   auto slot = queued_limit_.Reserve(holder);
   if (!slot.ok()) return done(slot.status());
   const uint64_t peer = read.peer;
-  pool_.Post(group, peer,
-             [this, read = std::move(read), slot = *std::move(slot), done = std::move(done)]() mutable {
-               slot.Release();
-               done(queues_.Read(read.queue, QueueOffset{read.offset}, LimitsOf(read), read.filter.get()));
-             });
+  pool_.Post(
+      group, peer, [this, read = std::move(read), slot = *std::move(slot), done = std::move(done)]() mutable {
+        slot.Release();
+        auto slice = queues_.Read(read.queue, QueueOffset{read.offset}, LimitsOf(read), FilterOf(read));
+        if (read.hold != nullptr) read.hold->Apply(slice);
+        done(std::move(slice));
+      });
 }
 
 store::ReadLimits QueueReads::LimitsOf(const QueueRead& read) const {

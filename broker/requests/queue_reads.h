@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/clients/filter_hold.h"
 #include "broker/config/broker_options.h"
 #include "broker/service/read_pool.h"
 #include "common/base/completion.h"
@@ -25,6 +26,7 @@ struct QueueRead {
   bool whole_batches = false;       // As in store::ReadLimits.
   uint64_t peer = 0;                // The connection id.
   int32_t nearby_messages_max = 0;  // As in store::ReadLimits.
+  HoldRef hold{};                   // If set, it replaces `filter`.
 };
 
 // Reads queues for consumer requests. I/O threads must never wait for the disk, because they also serve other

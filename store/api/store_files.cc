@@ -75,6 +75,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kRestored, "orbitmq/restored", kKeep, kOmit, kReplace, kNone},
     {kArchiveRestored, "orbitmq/archive_restored", kKeep, kOmit, kReplace, kNone},
     {kEndedTransactions, "orbitmq/ended_transactions.json", kKeep, kBeforeLog, kReplace, kJson},
+    {kFilterDisagreements, "orbitmq/filter_disagreements", kKeep, kBeforeLog, kReplace, kNone},
     {kTailBackups, "orbitmq/cut/", kKeep, kOmitButWatch, kReplace, kNone},
     {kRepairBackups, "orbitmq/repair-*", kKeep, kOmit, kReplace, kNone},
     {kRepairHistory, "orbitmq/repairs", kKeep, kOmit, kReplace, kNone},

@@ -68,6 +68,7 @@ enum class StoreFile : uint8_t {
   // Exists from a restore until the log has a new catalog of the archive, which a master writes as paused.
   kArchiveRestored,
   kEndedTransactions,
+  kFilterDisagreements,
   kTailBackups,
   kRepairBackups,
   kRepairHistory,

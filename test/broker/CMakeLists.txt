@@ -68,6 +68,7 @@ orbitmq_test(NAME ha_test
 orbitmq_test(NAME broker_features_test
   SRCS
     broker_fixture.cc
+    clients/filter_hold_test.cc
     clients/request_filters_test.cc
     clients/member_notifier_test.cc
     message/admission_test.cc
