@@ -367,7 +367,7 @@ Handlers::Handlers(const Dependencies& p)
                p.parked_requests, p.housekeeping, p.replica.deps.disk, p.replica.deps.format_level}),
       retry({p.env, p.options, p.identity, p.topics, p.groups, p.offsets, p.store, p.stats, p.quota_ledger,
              put}),
-      assignment({p.options, p.groups.modes(), p.clients, p.replica.routes, p.assignment_executor}),
+      assignment({p.options, p.groups, p.clients, p.replica.routes, p.assignment_executor}),
       query(p.options, p.store),
       reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats,
              p.limits[Limit::kUnconfirmedReplies]}),

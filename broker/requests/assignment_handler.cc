@@ -102,7 +102,7 @@ void AssignmentHandler::Query(net::ServerRequest request) {
 RequestModes::Entry AssignmentHandler::ModeOf(const proto::QueryAssignmentRequestBody& query) const {
   // Messages that were sent back before the group began to pop are still pulled.
   if (IsRetryTopic(query.topic)) return {};
-  if (auto set = deps_.modes.Find(query.topic, query.consumer_group)) return *std::move(set);
+  if (auto set = deps_.groups.modes().Find(query.topic, query.consumer_group)) return *std::move(set);
   const auto options = deps_.options.Get();
   if (options->default_message_request_mode == ConsumeMode::kPull) return {};
   return {.mode = proto::MessageRequestMode::kPop,
@@ -133,6 +133,11 @@ net::Response AssignmentHandler::BuildResponse(const proto::QueryAssignmentReque
   proto::QueryAssignmentResponseBody body;
   auto& assignments = body.message_queue_assignments.emplace();
   for (MessageQueue& queue : queues) assignments.push_back({std::move(queue), *mode.mode});
+  if (const GroupRef group = deps_.groups.Find(query.consumer_group);
+      group != nullptr && mode.mode == proto::MessageRequestMode::kPop) {
+    body.orbitmq_retry_max_times = group->retry_max_times;
+    body.orbitmq_retry_policy = group->group_retry_policy;
+  }
   return net::BodyResponse(proto::EncodeBody(body));
 }
 

@@ -3,6 +3,7 @@
 
 #include "broker/clients/client_table.h"
 #include "broker/config/broker_options.h"
+#include "broker/metadata/group_table.h"
 #include "broker/metadata/request_modes.h"
 #include "broker/routing/topic_routes.h"
 #include "remoting/rpc/rpc_server.h"
@@ -17,7 +18,7 @@ class AssignmentHandler final {
  public:
   struct Dependencies {
     const SnapshotCell<BrokerOptions>& options;
-    const RequestModes& modes;
+    GroupTable& groups;
     const ClientTable& clients;
     TopicRoutes& routes;
     Executor& worker;

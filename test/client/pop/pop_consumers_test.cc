@@ -278,6 +278,26 @@ TEST_F(PopTest, Push_ListenerFails_RetriesThenDeadLettersOnce) {
   EXPECT_EQ(dead[0].topic(), "T");
 }
 
+TEST_F(PopTest, Push_GroupHasRetrySettings_FollowsThem) {
+  const proto::SubscriptionGroupConfig group{.group_name = "g",
+                                             .group_retry_policy = {.customized_retry_policy = {{{2000}}}},
+                                             .retry_max_times = 18};
+  proto::Command update;
+  update.code = proto::RequestCode::kUpdateAndCreateSubscriptiongroup;
+  update.body.emplace_back(proto::EncodeBody(group));
+  cluster_.CallUntilSuccess(broker_, update);
+  cluster_.SetMode(broker_, "T", "g", Mode::kPop);
+  Send("x");
+  cluster_.AddPushConsumer({.group = "g", .subscriptions = {{"T"}}},
+                           [this](std::span<const ReceivedMessage> messages, ConsumeContext&) {
+                             delivered_.push_back(messages.front());
+                             return ConsumeResult::kReconsumeLater;
+                           });
+  EXPECT_FALSE(AwaitDeliveries(20, seconds(120)));
+  EXPECT_EQ(delivered_.size(), 19u);
+  EXPECT_EQ(Bodies(Receive(StartSimpleConsumer({{"%DLQ%g"}}, "h"))), "x");
+}
+
 TEST_F(PopTest, Push_Hooks_WrapEachDeliveryAndGetItsOutcome) {
   const auto events = std::make_shared<std::string>();
   hooks_.emplace_back([events](const ReceivedMessage& message) -> AfterConsume {
