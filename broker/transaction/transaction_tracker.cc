@@ -351,7 +351,8 @@ void TransactionTracker::Remove(OpenTransaction& half, TransactionMetrics::End h
   const int64_t offset = half.offset;
   if (offset >= dispatched_half_end_) ended_before_dispatch_.insert(offset);
   if (!acting_master_) {
-    if (how == TransactionMetrics::End::kRolledBackByCheck) return open_.End(offset, EndMark::kRevocable);
+    if (how == TransactionMetrics::End::kRolledBackByCheck && !BugInjected(Bug::kCheckRollbackIsFinal))
+      return open_.End(offset, EndMark::kRevocable);
     return open_.End(offset, half.revived ? EndMark::kFinal : EndMark::kNone);
   }
   ended_on_slave_.Add(half.log_offset);

@@ -119,6 +119,15 @@ enum class Bug : uint8_t {
   kLiteSubscriptionNotLogged,  // A new master does not know the subscriptions.
   kLiteNoWakeOnUnblock,        // An ack or a timeout does not make a lite topic deliverable again.
   kLiteIgnoresBlock,           // A pop delivers a lite topic that has messages in flight.
+  // skipped messages
+  kIgnoreGroupStart,      // A group without an offset in a queue starts there like a new group.
+  kFirstOffsetVolatile,   // A group's first offset in a queue is used before it is durable.
+  kUnreadableQueues,      // A topic can have more write queues than read queues.
+  kOffsetOutlivesStore,   // Consumers keep their positions when a store goes back.
+  kPullSkipsDisputed,     // A pull skips a message that another member's filter matches.
+  kPopSkipsDisputed,      // A pop skips such a message.
+  kCheckRollbackIsFinal,  // A commit that follows the rollback of a check is rejected.
+  kOvertakenUncounted,    // Messages that retention takes from a running consumer are not counted.
   // Add new bugs below.
 };
 

@@ -49,6 +49,9 @@ orbitmq_program(NAME orbitmq_sim_run
     checkers/queue_order.cc
     checkers/replica.cc
     checkers/route.cc
+    delivery/delivery_cluster.cc
+    delivery/delivery_simulation.cc
+    delivery/episodes.cc
     groups/dedup_load.cc
     groups/group_cluster.cc
     groups/group_simulation.cc
@@ -186,6 +189,13 @@ if(ORBITMQ_SANITIZE)
 endif()
 orbitmq_script_test(NAME sim_lite LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --lite --seeds ${lite_seeds})
+# Any ten consecutive seeds begin with each episode once.
+set(delivery_seeds 1..30)
+if(ORBITMQ_SANITIZE)
+  set(delivery_seeds 1..4)
+endif()
+orbitmq_script_test(NAME sim_delivery LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
+  COMMAND orbitmq_sim_run --delivery --seeds ${delivery_seeds})
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

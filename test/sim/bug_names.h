@@ -25,7 +25,8 @@ enum class Scenario : uint8_t {
   kUpgrade,
   kTiered,
   kLite,
-  kRepairs
+  kRepairs,
+  kDelivery
 };
 
 // Command-line name of an injected bug. Every bug in common/base/injected_bug.h has an entry.
@@ -130,6 +131,7 @@ inline constexpr BugName kBugNames[] = {
     {"lite-subscription-not-logged", Bug::kLiteSubscriptionNotLogged, Scenario::kLite, 5},
     {"lite-no-wake-on-unblock", Bug::kLiteNoWakeOnUnblock, Scenario::kLite, 5},
     {"lite-ignores-block", Bug::kLiteIgnoresBlock, Scenario::kLite, 5},
+    {"check-rollback-is-final", Bug::kCheckRollbackIsFinal, Scenario::kDelivery, 7},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},
     {"features-forget-timers", Bug::kForgetTimers, Scenario::kFeatures},

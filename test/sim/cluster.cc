@@ -131,12 +131,13 @@ void Cluster::AddClients() {
   }
 }
 
-std::vector<Node*> Cluster::nodes() const {
-  std::vector<Node*> all;
-  for (const auto& node : namesrvs_) all.push_back(node.get());
-  for (const auto& node : brokers_) all.push_back(node.get());
-  for (const auto& node : producers_) all.push_back(node.get());
-  for (const auto& node : consumers_) all.push_back(node.get());
+FaultTargets Cluster::targets() {
+  FaultTargets all;
+  for (const auto& node : namesrvs_) all.namesrvs.push_back(node.get());
+  for (const auto& node : brokers_) all.brokers.push_back(node.get());
+  for (const auto& node : producers_) all.producers.push_back(node.get());
+  for (const auto& node : consumers_) all.consumers.push_back(node.get());
+  all.kill = [this](Node& node, SimEnv::Loss loss) { Kill(node, loss); };
   return all;
 }
 
@@ -302,11 +303,8 @@ void Cluster::ForgeMasterClaims() {
 }
 
 void Cluster::CheckRoutes() {
-  std::vector<NamesrvNode*> namesrvs;
-  for (const auto& node : namesrvs_) namesrvs.push_back(node.get());
-  std::vector<BrokerNode*> brokers;
-  for (const auto& node : brokers_) brokers.push_back(node.get());
-  route_.ExpectConverged(namesrvs, brokers, {kOrdersTopic, kEventsTopic});
+  const FaultTargets all = targets();
+  route_.ExpectConverged(all.namesrvs, all.brokers, {kOrdersTopic, kEventsTopic});
 }
 
 std::vector<StoreImage> Cluster::LastImages() const {

@@ -10,6 +10,7 @@
 #include "test/sim/checkers/offset.h"
 #include "test/sim/checkers/queue_order.h"
 #include "test/sim/checkers/route.h"
+#include "test/sim/faults.h"
 #include "test/sim/node.h"
 
 namespace orbitmq::sim {
@@ -37,7 +38,8 @@ class Cluster final {
   const std::vector<std::unique_ptr<BrokerNode>>& brokers() const { return brokers_; }
   const std::vector<std::unique_ptr<ProducerNode>>& producers() const { return producers_; }
   const std::vector<std::unique_ptr<ConsumerNode>>& consumers() const { return consumers_; }
-  std::vector<Node*> nodes() const;
+  FaultTargets targets();
+  std::vector<Node*> nodes() { return targets().nodes(); }
 
   // Kills the node. For a broker, also checks its disk contents and its removal from the routes.
   void Kill(Node& node, SimEnv::Loss loss);

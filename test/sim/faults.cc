@@ -2,6 +2,7 @@
 #include "test/sim/faults.h"
 
 #include <iterator>
+#include <utility>
 
 #include "common/base/strings.h"
 
@@ -26,12 +27,20 @@ constexpr Duration kSyncTime = milliseconds(4);
 
 const char* FaultName(FaultKind kind) { return kNames[static_cast<size_t>(kind)]; }
 
-FaultInjector::FaultInjector(World& world, Cluster& cluster, uint64_t seed)
+std::vector<Node*> FaultTargets::nodes() const {
+  std::vector<Node*> all(namesrvs.begin(), namesrvs.end());
+  all.insert(all.end(), brokers.begin(), brokers.end());
+  all.insert(all.end(), producers.begin(), producers.end());
+  all.insert(all.end(), consumers.begin(), consumers.end());
+  return all;
+}
+
+FaultInjector::FaultInjector(World& world, FaultTargets targets, uint64_t seed)
     : world_(world),
-      cluster_(cluster),
+      targets_(std::move(targets)),
       random_(Random(seed ^ 0xFA17ULL).Next()),
       time_(world.scheduler, random_),
-      async_broker_(!cluster.brokers().back()->sync_flush()) {}
+      async_broker_(!targets_.brokers.back()->sync_flush()) {}
 
 template <class F>
 void FaultInjector::After(Duration time, F fn) {
@@ -41,7 +50,7 @@ void FaultInjector::After(Duration time, F fn) {
 }
 
 void FaultInjector::Start(int count, Duration span) {
-  for (const auto& broker : cluster_.brokers()) broker->host().disk.SlowSyncs(kSyncTime);
+  for (const auto& broker : targets_.brokers) broker->host().disk.SlowSyncs(kSyncTime);
   const int64_t span_ms = std::chrono::duration_cast<milliseconds>(span).count();
   for (int i = 0; i < count; ++i) {
     const FaultKind kind = async_broker_ && i % 4 == 0 ? FaultKind::kBlackout : DrawKind();
@@ -72,41 +81,43 @@ void FaultInjector::StartLater(Node& node, Duration after) {
 }
 
 void FaultInjector::Inject(FaultKind kind) {
+  if (targets_.consumers.empty() && (kind == FaultKind::kKillConsumer || kind == FaultKind::kRestartConsumer))
+    return;
   ++total_;
   ++by_kind_[kind];
   world_.log.Add(
       StrCat(world_.scheduler.now().time_since_epoch().count() / 1000, "us FAULT ", FaultName(kind)));
   switch (kind) {
     case FaultKind::kKillBroker:
-      return CrashBroker(Any(cluster_.brokers()), SimEnv::Loss::kProcess);
+      return CrashBroker(Any(targets_.brokers), SimEnv::Loss::kProcess);
     case FaultKind::kPowerBroker:
-      return CrashBroker(Any(cluster_.brokers()), SimEnv::Loss::kPower);
+      return CrashBroker(Any(targets_.brokers), SimEnv::Loss::kPower);
     case FaultKind::kBlackout:
       return Blackout();
     case FaultKind::kRestartBroker: {
-      BrokerNode& broker = Any(cluster_.brokers());
+      BrokerNode& broker = Any(targets_.brokers);
       if (sync_failed_.contains(broker.name())) return ClearSyncFailure(broker);
       broker.Stop();
       return StartLater(broker, time_.Between(2000, 6000));
     }
     case FaultKind::kKillNamesrv: {
-      NamesrvNode& namesrv = Any(cluster_.namesrvs());
-      cluster_.Kill(namesrv, SimEnv::Loss::kPower);
+      NamesrvNode& namesrv = Any(targets_.namesrvs);
+      targets_.kill(namesrv, SimEnv::Loss::kPower);
       return StartLater(namesrv, time_.Between(300, 5000));
     }
     case FaultKind::kKillConsumer: {
-      ConsumerNode& consumer = Any(cluster_.consumers());
-      cluster_.Kill(consumer, SimEnv::Loss::kPower);
+      ConsumerNode& consumer = Any(targets_.consumers);
+      targets_.kill(consumer, SimEnv::Loss::kPower);
       return StartLater(consumer, time_.Between(300, 6000));
     }
     case FaultKind::kRestartConsumer: {
-      ConsumerNode& consumer = Any(cluster_.consumers());
+      ConsumerNode& consumer = Any(targets_.consumers);
       consumer.Stop();
       return StartLater(consumer, time_.Between(6000, 9000));
     }
     case FaultKind::kKillProducer: {
-      ProducerNode& producer = Any(cluster_.producers());
-      cluster_.Kill(producer, SimEnv::Loss::kPower);
+      ProducerNode& producer = Any(targets_.producers);
+      targets_.kill(producer, SimEnv::Loss::kPower);
       return StartLater(producer, time_.Between(300, 4000));
     }
     case FaultKind::kPartition:
@@ -127,7 +138,7 @@ void FaultInjector::Inject(FaultKind kind) {
       return After(time_.Between(500, 3000), [this] { world_.network.SetFaults({}); });
     }
     case FaultKind::kClockJump: {
-      Node* node = cluster_.nodes()[random_.Below(cluster_.nodes().size())];
+      Node* node = targets_.nodes()[random_.Below(targets_.nodes().size())];
       node->host().skew += time_.Between(-3000, 3000);
       return;
     }
@@ -140,32 +151,32 @@ void FaultInjector::Inject(FaultKind kind) {
 
 void FaultInjector::CrashBroker(BrokerNode& broker, SimEnv::Loss loss) {
   if (sync_failed_.contains(broker.name())) return ClearSyncFailure(broker);
-  cluster_.Kill(broker, loss);
+  targets_.kill(broker, loss);
   StartLater(broker, time_.Between(300, 5000));
 }
 
 void FaultInjector::Blackout() {
-  BrokerNode& broker = async_broker_ ? *cluster_.brokers().back() : Any(cluster_.brokers());
-  for (const auto& consumer : cluster_.consumers()) cluster_.Kill(*consumer, SimEnv::Loss::kPower);
+  BrokerNode& broker = async_broker_ ? *targets_.brokers.back() : Any(targets_.brokers);
+  for (const auto& consumer : targets_.consumers) targets_.kill(*consumer, SimEnv::Loss::kPower);
   ++pending_blackouts_;
   // Long enough for the broker to persist the committed offsets, and for producers to append to the log.
   After(time_.Between(1600, 2500), [this, &broker] {
     --pending_blackouts_;
     sync_failed_.erase(broker.name());
     broker.host().disk.FailSyncs(0);
-    cluster_.Kill(broker, SimEnv::Loss::kPower);
+    targets_.kill(broker, SimEnv::Loss::kPower);
     StartLater(broker, time_.Between(300, 1500));
-    for (const auto& consumer : cluster_.consumers()) StartLater(*consumer, time_.Between(2500, 4500));
+    for (const auto& consumer : targets_.consumers) StartLater(*consumer, time_.Between(2500, 4500));
   });
 }
 
 void FaultInjector::Partition(FaultKind kind) {
-  const std::vector<Node*> nodes = cluster_.nodes();
+  const std::vector<Node*> nodes = targets_.nodes();
   // One end must be a server, because clients do not connect to each other.
-  Node& server = random_.Chance(2, 3) ? static_cast<Node&>(Any(cluster_.brokers()))
-                                      : static_cast<Node&>(Any(cluster_.namesrvs()));
+  Node& server = random_.Chance(2, 3) ? static_cast<Node&>(Any(targets_.brokers))
+                                      : static_cast<Node&>(Any(targets_.namesrvs));
   Node* other = nodes[random_.Below(nodes.size())];
-  if (other == &server) other = cluster_.producers().front().get();
+  if (other == &server) other = targets_.producers.front();
   std::string from = server.host().ip;
   std::string to = other->host().ip;
   if (random_.Chance(1, 2)) std::swap(from, to);
@@ -178,7 +189,7 @@ void FaultInjector::Partition(FaultKind kind) {
 }
 
 void FaultInjector::InjectDiskFault(FaultKind kind) {
-  BrokerNode& broker = Any(cluster_.brokers());
+  BrokerNode& broker = Any(targets_.brokers);
   SimDisk& disk = broker.host().disk;
   if (kind == FaultKind::kSlowSync) {
     disk.SlowSyncs(time_.Between(50, 600));
@@ -206,7 +217,7 @@ void FaultInjector::ClearFaults() {
   faults_cleared_ = true;
   world_.network.SetFaults({});
   world_.network.RemoveAllFaults();
-  for (const auto& broker : cluster_.brokers()) {
+  for (const auto& broker : targets_.brokers) {
     broker->host().disk.SlowSyncs(Duration(0));
     broker->host().disk.SetQuota(uint64_t{1} << 40);
     ClearSyncFailure(*broker);

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
-#include "test/sim/cluster.h"
+#include "test/sim/node.h"
 #include "test/sim/virtual_time.h"
 
 namespace orbitmq::sim {
@@ -32,11 +34,22 @@ enum class FaultKind : uint8_t {
 inline constexpr size_t kFaultKindCount = 16;
 const char* FaultName(FaultKind kind);
 
+// The machines that faults can hit. Only `consumers` may be empty.
+struct FaultTargets {
+  std::vector<NamesrvNode*> namesrvs;
+  std::vector<BrokerNode*> brokers;
+  std::vector<ProducerNode*> producers;
+  std::vector<ConsumerNode*> consumers;
+  std::function<void(Node&, SimEnv::Loss)> kill = &Node::Kill;
+
+  std::vector<Node*> nodes() const;
+};
+
 // Injects seeded random faults into the cluster until ClearFaults is called. Faults may overlap, and both
 // brokers may be down at the same time.
 class FaultInjector final {
  public:
-  FaultInjector(World& world, Cluster& cluster, uint64_t seed);
+  FaultInjector(World& world, FaultTargets targets, uint64_t seed);
   FaultInjector(const FaultInjector&) = delete;
   FaultInjector& operator=(const FaultInjector&) = delete;
 
@@ -60,12 +73,12 @@ class FaultInjector final {
   template <class F>
   void After(Duration time, F fn);
   template <class T>
-  T& Any(const std::vector<std::unique_ptr<T>>& nodes) {
+  T& Any(const std::vector<T*>& nodes) {
     return *nodes[random_.Below(nodes.size())];
   }
 
   World& world_;
-  Cluster& cluster_;
+  const FaultTargets targets_;
   Random random_;
   VirtualTime time_;
   const bool async_broker_;

@@ -43,7 +43,8 @@ struct SentMessage {
   int64_t queue_offset = -1;
   int64_t log_offset = -1;
   std::string message_id;
-  // May be lost legitimately: a broker with asynchronous flush lost power before the message was on disk.
+  // May be lost legitimately: a broker with asynchronous flush lost power before the message was on disk, or
+  // a store went back.
   bool may_be_lost = false;
 };
 
@@ -59,8 +60,11 @@ struct GroupSpec {
   uint64_t fail_always_per_mille = 0;
   // Tags added at run time, each with the number of the first message sent after all brokers knew the tag.
   std::map<std::string, uint32_t> added_tags{};
+  // The number of the first message that the group's start covers. It may also receive earlier ones.
+  uint32_t start = 0;
 
   bool SubscribesTo(const SentMessage& message) const;
+  bool Covers(const SentMessage& message) const { return message.number >= start && SubscribesTo(message); }
   // Also true for messages that were sent with an added tag before it took effect. Their delivery is
   // optional.
   bool MayReceive(const SentMessage& message) const {

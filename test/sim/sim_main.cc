@@ -19,6 +19,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "test/sim/bug_names.h"
+#include "test/sim/delivery/delivery_simulation.h"
 #include "test/sim/failover_simulation.h"
 #include "test/sim/filter_simulation.h"
 #include "test/sim/groups/group_simulation.h"
@@ -53,7 +54,7 @@ constexpr std::pair<std::string_view, Scenario> kScenarioFlags[] = {
     {"--groups", Scenario::kGroups},     {"--leases", Scenario::kLeases},
     {"--users", Scenario::kUsers},       {"--upgrade", Scenario::kUpgrade},
     {"--tiered", Scenario::kTiered},     {"--lite", Scenario::kLite},
-    {"--repairs", Scenario::kRepairs}};
+    {"--repairs", Scenario::kRepairs},   {"--delivery", Scenario::kDelivery}};
 
 constexpr char kUsage[] =
     "Usage: orbitmq_sim [--seeds 1..50] [--more-seeds 7,99] [--seed N [--trace]] [--repeat] [--bug NAME]\n"
@@ -75,6 +76,7 @@ constexpr char kUsage[] =
     "  --upgrade       simulate a rolling upgrade, a rollback and a raise of the format level\n"
     "  --tiered        simulate tiered storage with a faulty bucket\n"
     "  --lite          simulate lite topics with shared, exclusive and wildcard groups\n"
+    "  --delivery      simulate rollouts, growth and other ways to skip a message, with default options\n"
     "  --seeds A..B    run each seed in a child process and print one line per seed (default 1..50)\n"
     "  --more-seeds L  also run the seeds in the comma-separated list L\n"
     "  --seed N        run one seed in this process; --trace prints every log line to stderr\n"
@@ -179,6 +181,8 @@ SimulationReport RunScenario(Scenario scenario, const SimulationOptions& options
       return RunTieredSimulation(options);
     case Scenario::kLite:
       return RunLiteSimulation(options);
+    case Scenario::kDelivery:
+      return RunDeliverySimulation(options);
     case Scenario::kCluster:
       break;
   }

@@ -37,9 +37,10 @@ class Simulation final {
         world_(options.seed),
         cluster_(world_, options.seed),
         workload_(world_, cluster_),
-        faults_(world_, cluster_, options.seed) {
+        faults_(world_, cluster_.targets(), options.seed) {
     world_.log.EchoToStderr(options.trace);
-    if (Transactions::EnabledFor(options.seed)) transactions_.emplace(world_, cluster_, options.seed);
+    if (Transactions::EnabledFor(options.seed))
+      transactions_.emplace(world_, cluster_.targets().brokers, seconds(6));
     if (Timers::EnabledFor(options.seed)) timers_.emplace(world_, cluster_, options.seed);
     if (!RogueClients::EnabledFor(options.seed)) return;
     RogueClients::Targets targets;

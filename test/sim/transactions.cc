@@ -26,12 +26,13 @@ constexpr Duration kHeartbeatInterval = seconds(3);
 
 }  // namespace
 
-Transactions::Transactions(World& world, Cluster& cluster, uint64_t seed)
+Transactions::Transactions(World& world, std::vector<BrokerNode*> brokers, Millis work_max)
     : world_(world),
-      cluster_(cluster),
-      random_(seed * 104'729 + 3),
+      brokers_(std::move(brokers)),
+      work_max_(work_max),
+      random_(world.history.seed * 104'729 + 3),
       time_(world.scheduler, random_),
-      host_("teller", kIp, seed, {}),
+      host_("teller", kIp, world.history.seed, {}),
       env_(world.scheduler, world.network, host_, world.log),
       loop_(env_.NewExecutor({"loop", ExecutorKind::kIo})),
       client_(net::RpcClient::New(env_, {}, *loop_)) {
@@ -61,7 +62,7 @@ void Transactions::SendHeartbeats() {
   proto::HeartbeatData data;
   data.client_id = host_.name;
   data.producer_data_set.push_back({.group_name = kGroup});
-  for (const auto& broker : cluster_.brokers()) {
+  for (BrokerNode* broker : brokers_) {
     proto::Command beat = proto::MakeRequest(RequestCode::kHeartBeat, proto::HeartbeatRequestHeader{});
     beat.body.emplace_back(proto::EncodeBody(data));
     client_->Call(broker->address(), std::move(beat), seconds(2), [](const Result<proto::Command>&) {});
@@ -72,8 +73,8 @@ void Transactions::SendHeartbeats() {
 void Transactions::SendHalf() {
   // Use only brokers with synchronous flush.
   std::vector<BrokerNode*> brokers;
-  for (const auto& broker : cluster_.brokers()) {
-    if (broker->sync_flush()) brokers.push_back(broker.get());
+  for (BrokerNode* broker : brokers_) {
+    if (broker->sync_flush()) brokers.push_back(broker);
   }
   const Endpoint broker = brokers[random_.Below(brokers.size())]->address();
   SentMessage message;
@@ -115,7 +116,7 @@ void Transactions::OnSendResponse(const std::string& id, const Endpoint& broker,
   }
   sent.stored = true;
   // Some local transactions are slow, and some never report their outcome.
-  const Duration work = time_.Between(0, random_.Chance(1, 5) ? 6000 : 50);
+  const Duration work = time_.Between(0, random_.Chance(1, 5) ? work_max_.count() : 50);
   const bool notifies = !random_.Chance(1, 6);
   sent.broker = broker;
   sent.end = {.producer_group = kGroup,
@@ -177,7 +178,7 @@ void Transactions::OnCheck(const net::RpcClient::Incoming& check) {
 }
 
 void Transactions::Finish() {
-  finishing_ = true;
+  StopSending();
   for (auto& [id, sent] : sent_) {
     if (sent.stored) Decide(sent);
   }

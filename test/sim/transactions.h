@@ -20,20 +20,22 @@ namespace orbitmq::sim {
 // get a rollback, as from a careless checker. A rolled-back message must never be delivered. A committed one
 // must reach every group and be in the log exactly once.
 //
-// Enabled on every fourth seed. It uses a separate random stream, so it does not change the runs of the other
-// seeds.
+// The default scenario enables it on every fourth seed. It uses a separate random stream, so it does not
+// change the runs of the other seeds.
 //
-// Threads: the simulator's, outside simulated tasks. `world` and `cluster` must outlive this object.
+// Threads: the simulator's, outside simulated tasks. `world` and the brokers must outlive this object.
 class Transactions final {
  public:
   static bool EnabledFor(uint64_t seed) { return seed % 4 == 1; }
 
-  Transactions(World& world, Cluster& cluster, uint64_t seed);
+  // A slow local transaction takes up to `work_max`.
+  Transactions(World& world, std::vector<BrokerNode*> brokers, Millis work_max);
   ~Transactions();
   Transactions(const Transactions&) = delete;
   Transactions& operator=(const Transactions&) = delete;
 
   void Start();
+  void StopSending() { finishing_ = true; }
   // Stops starting transactions and decides all open ones.
   void Finish();
   // Checks that committed messages were stored exactly once, and other messages not at all.
@@ -60,7 +62,8 @@ class Transactions final {
   void SendHeartbeats();
 
   World& world_;
-  Cluster& cluster_;
+  const std::vector<BrokerNode*> brokers_;
+  const Millis work_max_;
   Random random_;
   VirtualTime time_;
   SimHost host_;

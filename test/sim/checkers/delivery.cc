@@ -2,6 +2,7 @@
 #include "test/sim/checkers/delivery.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
@@ -17,9 +18,25 @@ std::string Describe(const SentMessage& message) {
                 message.delay_level, ")");
 }
 
-}  // namespace
+std::set<uint32_t> DeadLettersOf(const std::string& group, const std::vector<StoreImage>& images) {
+  std::set<uint32_t> dead;
+  for (const StoreImage& image : images) {
+    for (const ImageRecord& record : image.records) {
+      const std::string& topic = record.queue.topic;
+      if (record.number && IsDlqTopic(topic) && GroupOfRetryOrDlqTopic(topic) == group)
+        dead.insert(*record.number);
+    }
+  }
+  return dead;
+}
 
-DeliveryChecker::DeliveryChecker(RunHistory& history) : history_(history), progress_(history.groups.size()) {}
+bool IsDeleted(const SentMessage& sent, const std::vector<StoreImage>& images) {
+  return std::ranges::any_of(images, [&](const StoreImage& image) {
+    return image.broker == sent.location.broker && sent.log_offset >= 0 && sent.log_offset < image.log_begin;
+  });
+}
+
+}  // namespace
 
 const SentMessage* DeliveryChecker::OnDelivered(size_t group, const ReceivedMessage& message) {
   const std::string& group_name = history_.groups[group].name;
@@ -49,6 +66,7 @@ const SentMessage* DeliveryChecker::OnDelivered(size_t group, const ReceivedMess
     history_.findings.Add(kName, StrCat(where, ": message ", *number, ", which was reported as not stored"));
   }
   ++delivered_count_;
+  progress_.resize(history_.groups.size());
   auto& progress = progress_[group];
   if (progress.size() <= *number) progress.resize(history_.messages.size());
   progress[*number] = std::max(progress[*number], Progress::kDelivered);
@@ -62,7 +80,8 @@ void DeliveryChecker::OnListenerResult(size_t group, uint32_t number, ListenerRe
 }
 
 DeliveryChecker::Progress DeliveryChecker::ProgressOf(size_t group, uint32_t number) const {
-  return number < progress_[group].size() ? progress_[group][number] : Progress::kUndelivered;
+  return group < progress_.size() && number < progress_[group].size() ? progress_[group][number]
+                                                                      : Progress::kUndelivered;
 }
 
 size_t DeliveryChecker::OutstandingCount() const {
@@ -70,7 +89,7 @@ size_t DeliveryChecker::OutstandingCount() const {
   for (const SentMessage& sent : history_.messages) {
     if (sent.outcome != SendOutcome::kAcked || sent.may_be_lost) continue;
     for (size_t group = 0; group < history_.groups.size(); ++group) {
-      if (!history_.groups[group].SubscribesTo(sent)) continue;
+      if (!history_.groups[group].Covers(sent)) continue;
       if (ProgressOf(group, sent.number) < Progress::kExhausted) ++count;
     }
   }
@@ -81,8 +100,7 @@ std::string DeliveryChecker::DescribeUnseen() const {
   for (const SentMessage& sent : history_.messages) {
     if (sent.outcome != SendOutcome::kAcked || sent.may_be_lost) continue;
     for (size_t group = 0; group < history_.groups.size(); ++group) {
-      if (!history_.groups[group].SubscribesTo(sent) ||
-          ProgressOf(group, sent.number) != Progress::kUndelivered)
+      if (!history_.groups[group].Covers(sent) || ProgressOf(group, sent.number) != Progress::kUndelivered)
         continue;
       return StrCat(Describe(sent), " to ", history_.groups[group].name);
     }
@@ -94,7 +112,7 @@ std::string DeliveryChecker::DescribeOutstanding() const {
   for (const SentMessage& sent : history_.messages) {
     if (sent.outcome != SendOutcome::kAcked || sent.may_be_lost) continue;
     for (size_t group = 0; group < history_.groups.size(); ++group) {
-      if (!history_.groups[group].SubscribesTo(sent)) continue;
+      if (!history_.groups[group].Covers(sent)) continue;
       const Progress progress = ProgressOf(group, sent.number);
       if (progress >= Progress::kExhausted) continue;
       return StrCat(
@@ -106,25 +124,42 @@ std::string DeliveryChecker::DescribeOutstanding() const {
   return "no deliveries are outstanding";
 }
 
-void DeliveryChecker::CheckFinalState(const std::vector<StoreImage>& images) {
-  std::map<std::string, std::set<uint32_t>> dead;  // By group.
-  for (const StoreImage& image : images) {
-    for (const ImageRecord& record : image.records) {
-      if (!IsDlqTopic(record.queue.topic) || !record.number) continue;
-      dead[std::string(GroupOfRetryOrDlqTopic(record.queue.topic))].insert(*record.number);
-    }
-  }
-  if (OutstandingCount() > 0) history_.findings.Add(kName, DescribeOutstanding());
+std::vector<const SentMessage*> DeliveryChecker::Unfinished(size_t group) const {
+  std::vector<const SentMessage*> unfinished;
   for (const SentMessage& sent : history_.messages) {
     if (sent.outcome != SendOutcome::kAcked || sent.may_be_lost) continue;
-    for (size_t group = 0; group < history_.groups.size(); ++group) {
-      if (!history_.groups[group].SubscribesTo(sent) ||
-          ProgressOf(group, sent.number) != Progress::kExhausted)
-        continue;
-      if (dead[history_.groups[group].name].contains(sent.number)) continue;
-      history_.findings.Add(kName, StrCat(Describe(sent), " was sent back by ", history_.groups[group].name,
-                                          " for the last time and is not in the dead-letter queue"));
-    }
+    if (history_.groups[group].Covers(sent) && ProgressOf(group, sent.number) != Progress::kSucceeded)
+      unfinished.push_back(&sent);
+  }
+  return unfinished;
+}
+
+std::string DeliveryChecker::DescribeUnaccounted(size_t group, const std::vector<StoreImage>& images,
+                                                 int64_t deleted_unread) const {
+  const std::string& name = history_.groups[group].name;
+  const std::set<uint32_t> dead = DeadLettersOf(name, images);
+  std::vector<const SentMessage*> missing = Unfinished(group);
+  std::erase_if(missing, [&](const SentMessage* sent) {
+    return ProgressOf(group, sent->number) == Progress::kExhausted && dead.contains(sent->number);
+  });
+  const auto deleted =
+      std::erase_if(missing, [&](const SentMessage* sent) { return IsDeleted(*sent, images); });
+  if (!missing.empty()) {
+    const Progress progress = ProgressOf(group, missing.front()->number);
+    return StrCat(name, " lacks ", missing.size(), " messages; first: ", Describe(*missing.front()),
+                  progress == Progress::kUndelivered ? ", never delivered"
+                  : progress == Progress::kDelivered
+                      ? ", sent back and not redelivered"
+                      : ", not in the dead-letter queue after its last attempt");
+  }
+  if (std::cmp_less_equal(deleted, deleted_unread)) return "";
+  return StrCat(name, " lost ", deleted, " messages to retention, but the brokers count ", deleted_unread);
+}
+
+void DeliveryChecker::CheckFinalState(const std::vector<StoreImage>& images) {
+  for (size_t group = 0; group < history_.groups.size(); ++group) {
+    std::string problem = DescribeUnaccounted(group, images, 0);
+    if (!problem.empty()) history_.findings.Add(kName, std::move(problem));
   }
 }
 

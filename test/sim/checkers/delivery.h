@@ -13,13 +13,14 @@
 
 namespace orbitmq::sim {
 
-// Checks that every acknowledged message reaches every subscribed group: either a listener succeeds at least
-// once, or the message is in the group's dead-letter queue after the last attempt. A delivered message must
-// be unmodified, must have been sent, must match the subscription, and must not have been reported as not
+// Checks that every acknowledged message reaches every group whose subscription and start cover it: a
+// listener succeeds at least once, or the message is in the group's dead-letter queue after the last attempt,
+// or retention has deleted it and the brokers count it as deleted unread. A delivered message must be
+// unmodified, must have been sent, must match the subscription, and must not have been reported as not
 // stored.
 class DeliveryChecker final {
  public:
-  explicit DeliveryChecker(RunHistory& history);
+  explicit DeliveryChecker(RunHistory& history) : history_(history) {}
 
   // Returns the matching sent message. If the body is unknown or corrupt, records a finding and returns null.
   const SentMessage* OnDelivered(size_t group, const ReceivedMessage& message);
@@ -35,6 +36,12 @@ class DeliveryChecker final {
   std::string DescribeOutstanding() const;
   uint64_t delivered_count() const { return delivered_count_; }
 
+  // The messages that the group must get, and for which no listener has succeeded.
+  std::vector<const SentMessage*> Unfinished(size_t group) const;
+  // Describes the unfinished messages that are neither dead letters nor among the `deleted_unread` that the
+  // brokers report for the group. Empty if there are none. `images` holds the state of every broker.
+  std::string DescribeUnaccounted(size_t group, const std::vector<StoreImage>& images,
+                                  int64_t deleted_unread) const;
   // `images` holds the final state of every broker.
   void CheckFinalState(const std::vector<StoreImage>& images);
 

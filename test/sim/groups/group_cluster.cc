@@ -231,6 +231,7 @@ void GroupCluster::PutConsumerGroup(const std::string& name) {
 }
 
 void GroupCluster::AdvanceAllClocks(Duration time) {
+  clocks_advanced_ += time;
   for (const auto& node : nodes_) node->host().skew += time;
 }
 

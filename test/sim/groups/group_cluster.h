@@ -40,6 +40,7 @@ struct GroupClusterSpec {
   size_t groups = 2;
   bool controllers = true;        // Without them, each group is a single broker.
   bool retention_written = true;  // Otherwise brokers treat their hour like the default time.
+  bool default_clients = false;   // Otherwise they poll at short intervals.
 };
 
 // Replica groups, three NameServers with embedded controllers, and the workloads' clients.
@@ -62,7 +63,8 @@ class GroupCluster final {
   template <class Kind, class Options, class... Args>
   Kind& AddClient(const std::string& name, Options options, Args... args) {
     const auto credentials = options.client.credentials_provider;
-    options.client = SmallClientOptions(namesrv_addr_);
+    options.client = spec_.default_clients ? ClientOptions{.namesrv_addr = namesrv_addr_}
+                                           : SmallClientOptions(namesrv_addr_);
     options.client.credentials_provider = credentials;
     Kind& client =
         Add<Kind>({name, StrCat("10.0.3.", nodes_.size()), {}}, std::move(options), std::move(args)...);
@@ -104,7 +106,7 @@ class GroupCluster final {
   void PutTopic(ElectedGroup& group, const std::string& topic, int32_t queues, std::string attributes = {});
   void PutConsumerGroup(const std::string& name);
 
-  // Moves the wall clocks of all machines forward, as if `time` had passed.
+  // Moves the wall clocks of all machines, also of future ones, forward, as if `time` had passed.
   void AdvanceAllClocks(Duration time);
 
   void Report(std::string_view checker, std::string text);
@@ -121,6 +123,7 @@ class GroupCluster final {
   template <class Kind, class... Args>
   Kind& Add(const NodeSpec& spec, Args&&... args) {
     nodes_.push_back(std::make_unique<Kind>(world_, spec, std::forward<Args>(args)...));
+    nodes_.back()->host().skew += clocks_advanced_;
     return static_cast<Kind&>(*nodes_.back());
   }
   void AddNamesrvs();
@@ -142,6 +145,7 @@ class GroupCluster final {
   std::string controller_addr_;
   NamesrvNode* leader_ = nullptr;
   std::deque<ElectedGroup> groups_;
+  Duration clocks_advanced_{0};
   Lifetime lifetime_;
 };
 
