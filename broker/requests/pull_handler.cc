@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/config/limits.h"
+#include "broker/message/retry_owners.h"
 #include "broker/requests/fenced_consumer.h"
 #include "broker/standby/standby_rules.h"
 #include "common/base/injected_bug.h"
@@ -240,13 +241,13 @@ std::optional<PullHandler::Rejection> PullHandler::ValidateAndRefresh(PullJob& j
 
 std::optional<PullHandler::Rejection> PullHandler::SetFilter(Result<FilterRef> filter, PullJob& job) {
   if (!filter.ok()) return Rejection{filter.status().wire_code(), std::string(filter.status().text()), {}};
-  job.read.filter = *std::move(filter);
+  job.read.filter = WithoutForeignRetries(*std::move(filter), {job.group, job.read.queue.topic});
   return std::nullopt;
 }
 
 std::optional<PullHandler::Rejection> PullHandler::FindFilter(const proto::SubscriptionGroupConfig& group,
                                                               PullJob& job) const {
-  job.read.filter.reset();
+  job.read.filter = WithoutForeignRetries(nullptr, {job.group, job.read.queue.topic});
   job.announced_filter.reset();
   const GroupView view = deps_.clients.View(job.group, job.read.queue.topic, job.request.peer()->id());
   if (!group.consume_broadcast_enable && view.message_model == proto::MessageModel::kBroadcasting) {
