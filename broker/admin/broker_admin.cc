@@ -10,6 +10,7 @@
 #include "broker/clients/filter_hold.h"
 #include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
+#include "broker/metadata/attributes.h"
 #include "broker/replication/second_copy.h"
 #include "common/base/limits.h"
 #include "common/base/strings.h"
@@ -464,7 +465,9 @@ void BrokerAdmin::ReportGrpcUse(net::ServerRequest request) {
   Status valid = CheckTopicName(report->topic);
   if (valid.ok() && !report->consumer_group.empty()) valid = CheckGroupName(report->consumer_group);
   if (!valid.ok()) return net::ReplyBadRequest(request, valid);
-  grpc_warnings_.Record(*report);
+  const TopicRef topic = deps_.topics.Find(report->topic);
+  const bool shared = topic != nullptr && NamespaceOf(topic->config.attributes) == kAllNamespaces;
+  if (!shared || report->oversized_id) grpc_warnings_.Record(*report);
   ReplyOk(request);
 }
 

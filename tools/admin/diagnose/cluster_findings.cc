@@ -228,10 +228,10 @@ void ExamineBrokers(const ClusterSnapshot& snapshot, FindingList& findings) {
             "give each member a unique instance name (Java: setInstanceName or -Drocketmq.client.name)");
     }
     if (const std::string shared = ValueOf(broker.runtime, "grpcSharedNames"); !shared.empty()) {
-      Warning(
-          findings, LocationOf(broker),
-          StrCat("gRPC clients in different namespaces share messages or offsets: ", Printable(shared, 1024)),
-          "namespaces are ignored, so give each environment its own topic and group names");
+      Warning(findings, LocationOf(broker),
+              StrCat("gRPC clients in different namespaces use the same names: ", Printable(shared, 1024)),
+              "give each namespace its own topic and group names, or share a topic with the attribute "
+              "+grpc.namespace=*; below format level 3, these clients receive each other's messages");
     }
     if (const std::string open = ValueOf(broker.runtime, "transactionsWithoutProducer");
         !open.empty() && open != "0") {

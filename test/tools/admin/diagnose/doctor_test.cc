@@ -119,7 +119,7 @@ TEST(Doctor, NameThatTwoGrpcNamespacesUse_IsAWarning) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.brokers[0].runtime["grpcSharedNames"] = "topic T in 'test' and 'prod'";
   EXPECT_EQ(FindingsText(snapshot),
-            "W a 10.0.0.1:10911: gRPC clients in different namespaces share messages or offsets: topic T in "
+            "W a 10.0.0.1:10911: gRPC clients in different namespaces use the same names: topic T in "
             "'test' and 'prod'\n");
 }
 
