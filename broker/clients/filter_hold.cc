@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "common/base/injected_bug.h"
 #include "common/base/java_hash.h"
 #include "common/base/strings.h"
 #include "common/filter/filter_key.h"
@@ -85,12 +86,13 @@ bool FilterHold::Apply(store::QueueSlice& slice) const {
 
 DisagreementRef FindHeldFilters(const ClientTable& clients, const GroupTable& groups, std::string_view group,
                                 std::string_view topic) {
+  if (BugInjected(Bug::kPullSkipsDisputed)) return nullptr;
   DisagreementRef members = clients.disagreements().Find(group, topic);
   return members != nullptr && Holds(groups, group) ? members : nullptr;
 }
 
 HoldRef FindPopHold(const ClientTable& clients, const GroupTable& groups, const PopFilter& pop) {
-  if (pop.filter == nullptr) return nullptr;
+  if (pop.filter == nullptr || BugInjected(Bug::kPopSkipsDisputed)) return nullptr;
   DisagreementRef members = clients.disagreements().Find(pop.group, pop.topic);
   if (members == nullptr) members = OtherAgreedFilter(clients, pop);
   if (members == nullptr || !Holds(groups, pop.group)) return nullptr;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "common/message/names.h"
@@ -64,7 +65,7 @@ void GapLedger::Count(const Reader& reader, store::OffsetRange gap, Cause cause)
 
 void GapLedger::CountPopped(const Reader& reader, store::OffsetRange gap, Cause cause) {
   if (gap.min >= gap.max) return;
-  Count(reader, gap, cause);
+  if (!BugInjected(Bug::kOvertakenUncounted)) Count(reader, gap, cause);
   const std::string topic(ParentOrSelf(proto::PoppedTopic(reader.queue.topic, reader.group)));
   const MutexLock lock(mutex_);
   Notices& notices = notices_[{reader.group, topic}];
@@ -75,7 +76,8 @@ std::optional<std::string> GapLedger::CountPull(const Reader& reader, const stor
                                                 QueueOffset from, QueueOffset count_from) {
   std::optional<std::string> listed;
   for (const store::OffsetRange& gap : store::GapsOf(slice, from)) {
-    Count(reader, {std::max(gap.min, count_from), gap.max}, CauseOfGaps(slice));
+    if (!BugInjected(Bug::kOvertakenUncounted))
+      Count(reader, {std::max(gap.min, count_from), gap.max}, CauseOfGaps(slice));
     proto::AppendGap(listed, {reader.queue.topic, reader.queue.queue_id, gap.min.value, gap.max - gap.min});
   }
   return listed;
@@ -92,7 +94,8 @@ void GapLedger::OnMoved(std::string_view group, const QueueKey& queue, std::opti
   if (std::min(from.value_or(to), to) >= start.value || !IsConsumerGroup(group)) return;
   const Reader reader{std::string(group), queue};
   if (from && *from < to) {
-    if (is_master_()) Count(reader, {{*from}, std::min(start, QueueOffset{to})}, Cause::kRetention);
+    if (is_master_() && !BugInjected(Bug::kOvertakenUncounted))
+      Count(reader, {{*from}, std::min(start, QueueOffset{to})}, Cause::kRetention);
     return;
   }
   if (!from && to > 0) return Inherit(reader, to);

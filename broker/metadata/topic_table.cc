@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/metadata/attributes.h"
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
@@ -88,6 +89,7 @@ Status TopicTable::Read(std::string_view text) {
 
 // Apache's brokers accept more write queues than read queues, and no group has an offset in the surplus.
 void TopicTable::RevealUnreadableQueues(proto::TopicConfig& config) {
+  if (BugInjected(Bug::kUnreadableQueues)) return;
   if (config.read_queue_nums < config.write_queue_nums)
     unknown_consumers_.try_emplace(config.topic_name, std::max(config.read_queue_nums, 0));
   config.read_queue_nums = std::max(config.read_queue_nums, config.write_queue_nums);
@@ -337,7 +339,8 @@ Status TopicTable::Update(proto::TopicConfig config, std::string_view changes, H
       CheckCanHaveLiteTopics(config.topic_name, *deps_.options.Get(), deps_.format_level.active());
   const bool tiered = !deps_.options.Get()->tiered_store_url.empty();
   config.topic_sys_flag &= ~proto::kRouteFlagsOfDedup;  // Admin tools copy the flags from the route.
-  config.read_queue_nums = std::max(config.read_queue_nums, config.write_queue_nums);
+  if (!BugInjected(Bug::kUnreadableQueues))
+    config.read_queue_nums = std::max(config.read_queue_nums, config.write_queue_nums);
   TopicRef created;
   {
     MutexLock lock(mutex_);

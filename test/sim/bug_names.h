@@ -131,6 +131,10 @@ inline constexpr BugName kBugNames[] = {
     {"lite-subscription-not-logged", Bug::kLiteSubscriptionNotLogged, Scenario::kLite, 5},
     {"lite-no-wake-on-unblock", Bug::kLiteNoWakeOnUnblock, Scenario::kLite, 5},
     {"lite-ignores-block", Bug::kLiteIgnoresBlock, Scenario::kLite, 5},
+    {"unreadable-queues", Bug::kUnreadableQueues, Scenario::kDelivery, 3},
+    {"pull-skips-disputed", Bug::kPullSkipsDisputed, Scenario::kDelivery},
+    {"pop-skips-disputed", Bug::kPopSkipsDisputed, Scenario::kDelivery, 2},
+    {"overtaken-uncounted", Bug::kOvertakenUncounted, Scenario::kDelivery, 10},
     {"check-rollback-is-final", Bug::kCheckRollbackIsFinal, Scenario::kDelivery, 7},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},
