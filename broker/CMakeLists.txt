@@ -43,6 +43,7 @@ orbitmq_module(NAME broker
     clients/subscription_entry.cc
     clients/draining_queues.cc
     clients/member_notifier.cc
+    clients/group_start.cc
     clients/parked_requests.cc
     clients/queue_claims.cc
     clients/queue_locks.cc
@@ -87,6 +88,7 @@ orbitmq_module(NAME broker
     pop/message_groups.cc
     pop/pop_consumers.cc
     pop/pop_journal.cc
+    pop/pop_start.cc
     pop/pop_tracker.cc
     pop/pop_window.cc
     quota/quota_ledger.cc
@@ -109,6 +111,7 @@ orbitmq_module(NAME broker
     replication/record_assembler.cc
     requests/assignment_handler.cc
     requests/client_handler.cc
+    requests/first_offsets.cc
     requests/light_queue_admission.cc
     requests/namespace_handler.cc
     requests/offset_handler.cc
@@ -120,6 +123,7 @@ orbitmq_module(NAME broker
     requests/send_drain.cc
     requests/send_handler.cc
     requests/send_positions.cc
+    routing/consumer_discovery.cc
     routing/remote_consumers.cc
     routing/topic_routes.cc
     service/master_services.cc

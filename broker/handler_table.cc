@@ -347,6 +347,11 @@ auto DenialSearchOf(const AccessControl* access) {
   };
 }
 
+RemoteConsumers::Dependencies ClusterOf(const Handlers::Dependencies& p) {
+  return {p.replica.deps.loop, p.identity, p.replica.resolver, *p.replica.rpc,
+          [&tables = p.replica.cluster_tables] { return tables.ReplicaGroups(); }};
+}
+
 }  // namespace
 
 Handlers::Handlers(const Dependencies& p)
@@ -355,11 +360,11 @@ Handlers::Handlers(const Dependencies& p)
       claims(p.clients, p.limits[Limit::kQueueLockMemory]),
       send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.clients.requesters(), p.store,
             p.stats, p.limits, put, p.dedup_executor}),
-      pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, reads, p.parked_requests, p.store,
-            p.stats, p.replica.replicas, p.limits[Limit::kParkedRequests]}),
       offsets({p.options, p.topics, p.groups, p.offsets, p.clients, claims, p.store, p.env.clock(),
                p.read_pool, p.limits[Limit::kQueuedRequests],
                p.durable_state == nullptr ? nullptr : &p.durable_state->journal}),
+      pull({p.env, p.options, p.topics, p.groups, p.clients, p.offsets, offsets.first_offsets(), reads,
+            p.parked_requests, p.store, p.stats, p.replica.replicas, p.limits[Limit::kParkedRequests]}),
       clients({p.env, p.options, p.topics, p.groups, p.offsets, p.clients, p.locks,
                [&time = p.promotion_time] {
                  return ClientHandler::PromotionTimes{time.since_ms(), time.inherited_ms()};
@@ -372,29 +377,22 @@ Handlers::Handlers(const Dependencies& p)
       reply({p.env.clock(), p.options, p.identity, p.topics, p.clients.requesters(), p.store, p.stats,
              p.limits[Limit::kUnconfirmedReplies]}),
       namespaces(p.env.log(), p.topics, p.replica.deps.format_level),
-      topic_admin({p.env,
-                   p.options,
-                   p.identity,
-                   p.topics,
-                   p.offsets,
-                   p.clients,
-                   p.store,
-                   p.stats,
-                   p.parked_requests,
-                   p.draining_queues,
+      topic_admin({p.env, p.options, p.identity, p.topics, p.offsets, p.clients, p.store, p.stats,
+                   p.parked_requests, p.draining_queues,
                    [&replica = p.replica] {
                      if (replica.role.role_view().state() != RoleView::State::kSlave) return false;
                      replica.SyncTablesNow();
                      return true;
                    },
-                   p.groups,
-                   p.replica.deps.worker,
-                   {p.replica.deps.loop, p.identity, p.replica.resolver, *p.replica.rpc,
-                    [&tables = p.replica.cluster_tables] { return tables.ReplicaGroups(); }},
-                   ConfigurationCheckOf(p.access),
+                   p.groups, p.replica.deps.worker, ClusterOf(p), ConfigurationCheckOf(p.access),
                    p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands,
                    p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
-      group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin}),
+      group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin,
+                   p.replica.deps.format_level}),
+      consumer_discovery(
+          {p.env, p.replica.deps.worker, p.replica.deps.format_level, p.topics, p.groups, p.offsets, p.store,
+           ClusterOf(p),
+           [&role = p.replica.deps.role_view] { return role.state() == RoleView::State::kMaster; }}),
       lite_lag({p.env.clock(), p.replica.deps.worker, p.options, p.topics, p.groups, p.offsets, p.store,
                 p.services, p.deleted_unread}),
       lite_expiry({p.env, p.replica.deps.worker, p.options, p.identity, p.topics, p.offsets,
@@ -454,8 +452,10 @@ void Handlers::Sweep() {
   broker_admin.ClearDiscardedLogEnd();
   claims.Sweep();
   console_admin.Sample();
+  consumer_discovery.Poll();
   lite_lag.Poll();
   metric_sweeper.Poll();
+  offsets.first_offsets().Sweep();
   topic_admin.ResolveUnknownGroups();
   unread_scanner.Poll();
 }

@@ -32,6 +32,7 @@
 #include "broker/requests/reply_handler.h"
 #include "broker/requests/retry_router.h"
 #include "broker/requests/send_handler.h"
+#include "broker/routing/consumer_discovery.h"
 #include "broker/service/master_services.h"
 #include "broker/standby/standby_rules.h"
 #include "broker/stats/unread_scanner.h"
@@ -89,8 +90,8 @@ struct Handlers final {
   QueueReads reads;  // Shared by the handlers that read queues.
   QueueClaims claims;
   SendHandler send;
-  PullHandler pull;
   OffsetHandler offsets;
+  PullHandler pull;
   ClientHandler clients;
   RetryRouter retry;
   AssignmentHandler assignment;
@@ -99,6 +100,7 @@ struct Handlers final {
   NamespaceHandler namespaces;
   TopicAdmin topic_admin;
   GroupAdmin group_admin;
+  ConsumerDiscovery consumer_discovery;
   LiteLag lite_lag;
   LiteExpiry lite_expiry;
   LiteAdmin lite_admin;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/admin/table_page.h"
+#include "broker/clients/group_start.h"
 #include "broker/lite/lite_lag.h"
 #include "broker/metadata/attributes.h"
 #include "broker/metadata/derived_topics.h"
@@ -13,6 +14,7 @@
 #include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_consumers.h"
@@ -41,6 +43,20 @@ void GroupAdmin::ReplyWhenDurable(net::ServerRequest request) {
   });
 }
 
+std::optional<proto::GroupStart> GroupAdmin::StartOf(const proto::SubscriptionGroupConfig& config,
+                                                     const GroupRef& before) const {
+  if (deps_.format_level.active() >= proto::kGroupStartFormatLevel)
+    return StartAfterUpdate(before, config.orbitmq_start, deps_.env.clock().Wall());
+  // Scripts pass this option to brokers of every level, so it is not rejected.
+  if (config.orbitmq_start && config.orbitmq_start->from_min) {
+    deps_.env.log().Warn(
+        "consumeFromMinEnable has no effect at this format level; run mqadmin "
+        "raiseFormatLevel, and then set it again",
+        {{"group", config.group_name}, {"required_level", proto::kGroupStartFormatLevel}});
+  }
+  return std::nullopt;
+}
+
 Status GroupAdmin::UpdateGroup(proto::SubscriptionGroupConfig config, Holder creator) {
   const std::string name = config.group_name;
   const int32_t retry_queues = config.retry_queue_nums;
@@ -50,6 +66,7 @@ Status GroupAdmin::UpdateGroup(proto::SubscriptionGroupConfig config, Holder cre
   if (Status applied = ApplyGroupAttributeChanges(changes, before == nullptr, config.attributes);
       !applied.ok())
     return applied;
+  config.orbitmq_start = StartOf(config, before);
   if (Status updated = deps_.groups.Update(std::move(config), creator); !updated.ok()) return updated;
   // Resize the retry topic, which still has the old number of queues.
   const TopicRef retry = deps_.topics.Find(RetryTopic(name));
@@ -127,6 +144,13 @@ void GroupAdmin::GetAll(net::ServerRequest request) {
   } else if (const GroupRef group = deps_.groups.Find(*only)) {
     all.subscription_group_table.emplace(*only, *group);
   }
+  // A tool that compares or copies configurations must not see the starts, which differ between brokers.
+  if (request.command().Ext(proto::kGroupStartsField)) {
+    std::erase_if(all.subscription_group_table,
+                  [](const auto& entry) { return !entry.second.orbitmq_start; });
+  } else if (!request.command().Ext(proto::kReplicaCopyField)) {
+    for (auto& [name, config] : all.subscription_group_table) config.orbitmq_start.reset();
+  }
   const proto::GetAllSubscriptionGroupResponseHeader header{
       .total_group_num = static_cast<int32_t>(all.subscription_group_table.size())};
   auto& groups = all.subscription_group_table;
@@ -144,7 +168,9 @@ void GroupAdmin::Get(net::ServerRequest request) {
         request, ResponseCode::kSubscriptionGroupNotExist,
         WithLimitReason(StrCat("No group in this broker. group: ", header->group), group.status()));
   }
-  ReplyBody(request, proto::EncodeBody(**group));
+  proto::SubscriptionGroupConfig config = **group;
+  config.orbitmq_start.reset();
+  ReplyBody(request, proto::EncodeBody(config));
 }
 
 void GroupAdmin::UpdateAndGetForbidden(net::ServerRequest request) {
@@ -240,10 +266,15 @@ void GroupAdmin::SetRequestMode(net::ServerRequest request) {
   if (deps_.topics.Find(setting->topic) == nullptr && !request.command().Ext(proto::kBeforeTopicField)) {
     return ReplyError(request, ResponseCode::kTopicNotExist, StrCat("topic[", setting->topic, "] not exist"));
   }
+  const GroupRef before = deps_.groups.Find(setting->consumer_group);
   if (const auto group = deps_.groups.FindOrCreate(setting->consumer_group, request.administrative_holder());
       !group.ok()) {
     return ReplyError(request, ResponseCode::kSubscriptionGroupNotExist,
                       WithLimitReason("subscription group does not exist", group.status()));
+  }
+  if (before == nullptr) {
+    const auto created = StartOf({}, before);
+    deps_.groups.ChangeStart(setting->consumer_group, [&created](auto& start) { start = created; });
   }
   if (!setting->mode) {
     return ReplyError(request, ResponseCode::kInvalidParameter, "the mode is neither PULL nor POP");

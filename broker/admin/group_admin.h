@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "broker/admin/topic_admin.h"
@@ -25,6 +26,7 @@ class GroupAdmin final {
     const ClientTable& clients;
     BrokerStats& stats;
     TopicAdmin& topic_admin;
+    const FormatLevel& format_level;
   };
   explicit GroupAdmin(Dependencies deps) : deps_(deps) {}
 
@@ -45,6 +47,9 @@ class GroupAdmin final {
  private:
   // Updates the group, and its retry topic if the number of retry queues has changed.
   Status UpdateGroup(proto::SubscriptionGroupConfig config, Holder creator);
+  // `config` is an operator's request, and `before` is null if it creates the group.
+  std::optional<proto::GroupStart> StartOf(const proto::SubscriptionGroupConfig& config,
+                                           const GroupRef& before) const;
   void ReplyWhenDurable(net::ServerRequest request);
 
   Dependencies deps_;

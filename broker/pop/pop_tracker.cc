@@ -6,6 +6,7 @@
 
 #include "broker/pop/limits.h"
 #include "broker/pop/pop_replay.h"
+#include "broker/pop/pop_start.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
@@ -114,13 +115,9 @@ Result<PopQueue*> PopTracker::FindOrCreate(const OffsetKey& key, PopStart start,
   const auto range = context_.store.Range(queue_key).value_or(store::OffsetRange{});
   auto begin = offsets.Query(key);
   if (begin) begin = offsets.TakePendingReset(key, *begin).value_or(*begin);
-  // A new group does not replay the archive unless it asks to.
-  const int64_t local_min = context_.store.archive().TiersOf(queue_key).local_min.value;
-  // Apache's rule: "last" starts at the last message, or at offset 0 if retention has deleted nothing yet.
-  const bool first = start == PopStart::kFirst || IsRetryTopic(key.topic) || local_min == 0 ||
-                     offsets.MayHaveUnknownGroups(key);
-  const int64_t next = std::clamp(begin.value_or(first ? 0 : std::max(local_min, range.max.value - 1)),
-                                  range.min.value, range.max.value);
+  const Result<int64_t> chosen = begin ? Result<int64_t>(*begin) : ChoosePopStart(context_, key, start);
+  if (!chosen.ok()) return chosen.status();
+  const int64_t next = std::clamp(*chosen, range.min.value, range.max.value);
   if (Status committed = offsets.Commit(key, next, creator); !committed.ok()) return committed;
   PopQueue& queue = Add(key);
   queue.next = queue.committed = next;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/requests/offset_handler.h"
 
-#include <chrono>
 #include <memory>
 #include <string_view>
 #include <utility>
 
 #include "broker/elected_durability/ack_gate.h"
+#include "broker/routing/consumer_discovery.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/lite_topic.h"
@@ -22,12 +22,15 @@ using proto::ResponseCode;
 
 namespace {
 
-// A new group does not replay a queue whose first message is this old.
-constexpr std::chrono::hours kReplayAgeMax{24};
+// Tools that only want to know whether there is an offset turn off Apache's default.
+bool AsksWhereToStart(const proto::QueryConsumerOffsetRequestHeader& header) {
+  return header.orbitmq_from_last.has_value() || header.set_zero_if_not_found.value_or(true);
+}
 
-// These queues hold messages for particular consumers, which must receive them however late they start.
-bool ReplaysAnyHistory(std::string_view topic) {
-  return IsRetryTopic(topic) || IsDlqTopic(topic) || IsLightQueue(topic);
+void ReplyThatThereIsNoOffset(net::ServerRequest& request, net::Response response) {
+  response.code = ResponseCode::kQueryNotFound;
+  response.remark = "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first";
+  request.Reply(std::move(response));
 }
 
 OffsetKey OffsetKeyOfCommit(const proto::UpdateConsumerOffsetRequestHeader& header) {
@@ -49,46 +52,81 @@ void OffsetHandler::Query(net::ServerRequest request) {
       return ReplyError(request, ResponseCode::kInvalidParameter, std::string(claim.status().text()));
     response.ext.Set(proto::queue_claim::kField, std::string(*claim));
   }
+  if (const auto offset = deps_.offsets.Query(key))
+    return ReplyWithOffset(std::move(request), key, *offset, std::move(response));
+  if (!AsksWhereToStart(*header) && !deps_.offsets.MayHaveUnknownGroups(key))
+    return ReplyThatThereIsNoOffset(request, std::move(response));
+  ChooseStart({std::move(request), *header, std::move(response)});
+}
+
+void OffsetHandler::ChooseStart(PendingQuery query) {
+  const QueueKey queue{query.header.topic, query.header.queue_id};
+  const auto range = deps_.store.Range(queue);
+  const FirstOffsets::Start first{.offset = range ? range->min.value : 0};
+  const StartRule rule = starts_.RuleFor(query.key());
   // If a queue still has its first message, a new group starts there regardless of its configured start
   // position. This is Apache's rule; without it the group would skip messages sent before it first started.
   // Archived messages do not count, or every new group would replay them.
-  QueueKey queue{header->topic, header->queue_id};
-  const bool from_first = header->set_zero_if_not_found.value_or(true) && !deps_.offsets.Query(key) &&
-                          deps_.store.archive().TiersOf(queue).local_min.value <= 0;
-  if (!from_first || ReplaysAnyHistory(queue.topic) || !deps_.store.Range(queue))
-    return ReplyToQuery(std::move(request), *header, from_first, std::move(response));
-  // The age of the first message decides, and reading it may wait for the disk.
-  auto slot = deps_.queued_limit.Reserve(request.holder());
-  if (!slot.ok()) return request.Reply(net::BusyResponse(slot.status()));
-  const uint64_t peer = request.peer()->id();
-  request.ReleaseFrame();
-  deps_.read_pool.Post(header->consumer_group, peer,
-                       [this, request = std::move(request), header = *header, queue = std::move(queue),
-                        response = std::move(response), slot = *std::move(slot)]() mutable {
-                         slot.Release();
-                         ReplyToQuery(std::move(request), header, !HasOldHistory(queue), std::move(response));
-                       });
+  const bool untrimmed = query.header.set_zero_if_not_found.value_or(true) &&
+                         deps_.store.archive().TiersOf(queue).local_min.value <= 0;
+  if (rule.from_first || (untrimmed && (ReplaysAnyHistory(queue.topic) || !range)))
+    return ReplyWithStart(std::move(query), first);
+  if (!untrimmed && !rule.since) return ReplyWithStart(std::move(query), {});
+  // Store times decide, and reading them may wait for the disk.
+  auto slot = deps_.queued_limit.Reserve(query.request.holder());
+  if (!slot.ok()) return query.request.Reply(net::BusyResponse(slot.status()));
+  const std::string group = query.header.consumer_group;
+  const uint64_t peer = query.request.peer()->id();
+  query.request.ReleaseFrame();
+  deps_.read_pool.Post(
+      group, peer,
+      [this, query = std::move(query), queue, first, untrimmed, rule, slot = *std::move(slot)]() mutable {
+        slot.Release();
+        if (untrimmed && !HasOldHistory(deps_.store, queue, deps_.clock.Wall()))
+          return ReplyWithStart(std::move(query), first);
+        if (!rule.since) return ReplyWithStart(std::move(query), {});
+        ChooseStartSince(std::move(query), *rule.since);
+      });
 }
 
-// Apache's broker tests whether the message is likely to be in memory. The store time is in the record, so
-// replicas agree on it. If the record cannot be read, replaying is safer than skipping.
-bool OffsetHandler::HasOldHistory(const QueueKey& queue) const {
-  const auto stored = deps_.store.StoreTimeAt(queue, QueueOffset{0});
-  return stored && *stored <= deps_.clock.Wall() - kReplayAgeMax;
+// The heartbeat of Java's lite pull consumer always says CONSUME_FROM_LAST_OFFSET.
+OffsetHandler::Fallback OffsetHandler::FallbackOf(const QueryHeader& header) const {
+  if (header.orbitmq_from_last) return *header.orbitmq_from_last ? Fallback::kEnd : Fallback::kOther;
+  const auto group = deps_.clients.Details(header.consumer_group);
+  if (!group || group->consume_type != proto::ConsumeType::kConsumePassively) return Fallback::kUnknown;
+  const bool other = group->from_where == proto::ConsumeFromWhere::kConsumeFromFirstOffset ||
+                     group->from_where == proto::ConsumeFromWhere::kConsumeFromTimestamp;
+  return other ? Fallback::kOther : Fallback::kEnd;
 }
 
-void OffsetHandler::ReplyToQuery(net::ServerRequest request, const QueryHeader& header, bool from_first,
-                                 net::Response response) {
-  const OffsetKey key{header.consumer_group, header.topic, header.queue_id};
-  if (const auto offset = deps_.offsets.Query(key))
-    return ReplyWithOffset(std::move(request), key, *offset, std::move(response));
-  if (from_first || deps_.offsets.MayHaveUnknownGroups(key)) {
-    const auto range = deps_.store.Range({header.topic, header.queue_id});
-    return ReplyWithOffset(std::move(request), key, range ? range->min.value : 0, std::move(response));
-  }
-  response.code = ResponseCode::kQueryNotFound;
-  response.remark = "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first";
-  request.Reply(std::move(response));
+// The group's start replaces only the end of the queue: a consumer may ask for earlier messages too.
+void OffsetHandler::ChooseStartSince(PendingQuery query, WallTime since) {
+  const Fallback fallback = FallbackOf(query.header);
+  if (fallback == Fallback::kOther) return ReplyWithStart(std::move(query), {});
+  const QueueKey queue{query.header.topic, query.header.queue_id};
+  const QueueOffset first = deps_.store.Range(queue).value_or(store::OffsetRange{}).min;
+  deps_.store.archive().OffsetAtTime(
+      queue, since, store::TimeBoundary::kLower,
+      [this, query = std::move(query), fallback, first](const Result<QueueOffset>& found) mutable {
+        if (found.status().code() == StatusCode::kCancelled) return;
+        // Apache's 4.x clients take any error for a missing offset, so replaying is safer.
+        const QueueOffset start = found.ok() ? *found : first;
+        if (fallback == Fallback::kEnd || start <= first)
+          return ReplyWithStart(std::move(query), {.offset = start.value});
+        ReplyWithStart(std::move(query), {.instead_of_end = start.value});
+      });
+}
+
+void OffsetHandler::ReplyWithStart(PendingQuery query, FirstOffsets::Start start) {
+  const OffsetKey key = query.key();
+  if (const auto committed = deps_.offsets.Query(key))
+    return ReplyWithOffset(std::move(query.request), key, *committed, std::move(query.response));
+  start.connection = query.request.peer()->id();
+  // The SDK's other start positions are either the same after a restart, or committed by the SDK.
+  start.committed_by_pull = query.header.orbitmq_from_last.value_or(true);
+  if (AsksWhereToStart(query.header)) first_offsets_.Announce(key, start);
+  if (!start.offset) return ReplyThatThereIsNoOffset(query.request, std::move(query.response));
+  ReplyWithOffset(std::move(query.request), key, *start.offset, std::move(query.response));
 }
 
 // In controller mode, waits for replication so that no later master returns a smaller offset. If the disk is
@@ -191,7 +229,13 @@ void OffsetHandler::ReplyToCommit(net::ServerRequest request, const OffsetKey& k
     return ReplyError(request, retryable ? ResponseCode::kServiceNotAvailable : ResponseCode::kSystemError,
                       std::string(committed.text()));
   }
-  if (deps_.journal == nullptr) return ReplyOk(request);
+  if (deps_.journal == nullptr) {
+    const auto start = first_offsets_.Take(key);
+    if (!start) return ReplyOk(request);
+    const Holder creator = request.holder();
+    return first_offsets_.Complete(key, *start, deps_.offsets.Query(key).value_or(0), creator,
+                                   [waiting = std::move(request)]() mutable { ReplyOk(waiting); });
+  }
   deps_.journal->WhenReplicated(key, [request = std::move(request)](const Result<Done>& replicated) mutable {
     if (replicated.ok()) return ReplyOk(request);
     request.Reply(NotReplicatedResponse(replicated.status()));
@@ -217,8 +261,10 @@ void OffsetHandler::SearchByTime(net::ServerRequest request) {
 void OffsetHandler::GetMaxOffset(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetMaxOffsetRequestHeader>(request);
   if (!header) return;
-  const auto range = deps_.store.Range(QueueKey{header->topic, header->queue_id});
-  ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = range ? range->max.value : 0});
+  const QueueKey queue{header->topic, header->queue_id};
+  const int64_t end = deps_.store.Range(queue).value_or(store::OffsetRange{}).max.value;
+  const auto start = first_offsets_.TakeSubstituteForEnd(queue, request.peer()->id());
+  ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = start.value_or(end)});
 }
 
 void OffsetHandler::GetMinOffset(net::ServerRequest request) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
+
 #include "broker/clients/client_table.h"
 #include "broker/clients/queue_claims.h"
 #include "broker/config/broker_options.h"
@@ -8,6 +10,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/requests/first_offsets.h"
 #include "broker/service/read_pool.h"
 #include "common/base/clock.h"
 #include "common/limits/shared_limit.h"
@@ -34,7 +37,10 @@ class OffsetHandler final {
     SharedLimit& queued_limit;         // Of the requests that wait in `read_pool`.
     OffsetJournal* journal = nullptr;  // Null without a controller.
   };
-  explicit OffsetHandler(Dependencies deps) : deps_(deps) {}
+  explicit OffsetHandler(Dependencies deps)
+      : deps_(deps),
+        starts_{deps.clock, deps.topics, deps.groups, deps.offsets},
+        first_offsets_({starts_, deps.offsets, deps.store, deps.journal}) {}
 
   void Query(net::ServerRequest request);
   void Update(net::ServerRequest request);
@@ -42,22 +48,34 @@ class OffsetHandler final {
   void GetMaxOffset(net::ServerRequest request);
   void GetMinOffset(net::ServerRequest request);
   void EarliestStoreTime(net::ServerRequest request);
+  FirstOffsets& first_offsets() { return first_offsets_; }
 
  private:
   using CommitHeader = proto::UpdateConsumerOffsetRequestHeader;
   using QueryHeader = proto::QueryConsumerOffsetRequestHeader;
-  // Whether the queue's first message is too old for a new group to start there. Blocks.
-  bool HasOldHistory(const QueueKey& queue) const;
-  // Responds with the group's offset. If it has none, `from_first` selects the start of the queue instead of
-  // QUERY_NOT_FOUND.
-  void ReplyToQuery(net::ServerRequest request, const QueryHeader& header, bool from_first,
-                    net::Response response);
+  struct PendingQuery {
+    net::ServerRequest request;
+    QueryHeader header;
+    net::Response response{};
+
+    OffsetKey key() const { return {header.consumer_group, header.topic, header.queue_id}; }
+  };
+  // What a consumer does if its group has no offset.
+  enum class Fallback : uint8_t { kEnd, kOther, kUnknown };
+  Fallback FallbackOf(const QueryHeader& header) const;
+  // Chooses the start of a group that has no offset, and responds.
+  void ChooseStart(PendingQuery query);
+  void ChooseStartSince(PendingQuery query, WallTime since);
+  // Responds with the group's offset if it has one by now, otherwise with `start`.
+  void ReplyWithStart(PendingQuery query, FirstOffsets::Start start);
   void ReplyWithOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset,
                        net::Response response);
   Status Commit(const net::ServerRequest& request, const CommitHeader& header);
   void ReplyToCommit(net::ServerRequest request, const OffsetKey& key, const Status& committed);
 
   Dependencies deps_;
+  const GroupStarts starts_;
+  FirstOffsets first_offsets_;
 };
 
 }  // namespace orbitmq::broker

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <memory>
 #include <utility>
 
 #include "broker/config/limits.h"
@@ -183,7 +184,13 @@ void PullHandler::Handle(net::ServerRequest request) {
   const OffsetFences::Pull pull{header.queue_offset, job.may_wait, options->broker_id != kMasterId};
   if (const auto fence = fences.CheckPull(key, pull, consumer, deps_.queues))
     return RespondWithFence(std::move(job), {*fence});
-  Read(std::move(job));
+  const auto start = deps_.first_offsets.Take(key);
+  if (!start) return Read(std::move(job));
+  const auto waiting = std::make_shared<PullJob>(std::move(job));
+  waiting->request.ReleaseFrame();
+  const QueueRead& read = waiting->read;
+  deps_.first_offsets.Complete({waiting->group, read.queue.topic, read.queue.queue_id}, *start, read.offset,
+                               waiting->request.holder(), [this, waiting] { Read(std::move(*waiting)); });
 }
 
 MonoTime PullHandler::WaitUntil(const Header& header, const BrokerOptions& options) const {

@@ -14,6 +14,7 @@
 #include "broker/metadata/consumer_offsets.h"
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
+#include "broker/requests/first_offsets.h"
 #include "broker/requests/queue_reads.h"
 #include "broker/standby/replica_group.h"
 #include "broker/stats/broker_stats.h"
@@ -36,6 +37,7 @@ class PullHandler final {
     GroupTable& groups;
     const ClientTable& clients;
     ConsumerOffsets& offsets;
+    FirstOffsets& first_offsets;
     QueueReads& reads;
     ParkedRequests& parked_requests;
     store::MessageStore& queues;

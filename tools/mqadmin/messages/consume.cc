@@ -111,6 +111,8 @@ Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
     header.topic = queue.span.queue.topic;
     header.queue_id = queue.span.queue.queue_id;
     header.set_zero_if_not_found = false;
+    // Otherwise this command would commit past the messages that the group is owed.
+    if (options.from == QueuePosition(QueueEdge::kEnd)) header.orbitmq_from_last = true;
     const auto known = session.admin().Call(&net::BrokerStub::QueryConsumerOffset, queue.span.broker, header);
     if (!known.ok()) return known.status();
     if (known->has_value()) {
