@@ -291,7 +291,7 @@ constexpr CliOption kUpdateTopic[] = {
      "send with the unique id of a stored message is not stored again; 0 = off)"},
     kTopicOption,
     {"r", "readQueueNums", ValueKind::kInt, Need::kOptional,
-     "number of readable queues (default for a new topic: 8)"},
+     "number of readable queues; at least -w (default for a new topic: 8)"},
     {"w", "writeQueueNums", ValueKind::kInt, Need::kOptional,
      "number of writable queues (default for a new topic: 8)"},
     {"p", "perm", ValueKind::kPerm, Need::kOptional,
