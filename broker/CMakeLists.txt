@@ -58,6 +58,7 @@ orbitmq_module(NAME broker
     lite/lite_expiry.cc
     message/admission.cc
     message/deduplicator.cc
+    message/message_groups.cc
     message/message_identity.cc
     message/record_resolver.cc
     message/popped_retry.cc
@@ -85,7 +86,6 @@ orbitmq_module(NAME broker
     pop/lite_delivery.cc
     pop/lite_requests.cc
     pop/lite_subscriptions.cc
-    pop/message_groups.cc
     pop/pop_consumers.cc
     pop/pop_journal.cc
     pop/pop_start.cc

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/message/message_groups.h"
 #include "broker/pop/lite_subscriptions.h"
-#include "broker/pop/message_groups.h"
 #include "broker/pop/pop_consumers.h"
 #include "broker/pop/pop_journal.h"
 #include "broker/pop/pop_leases.h"

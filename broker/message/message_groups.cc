@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "broker/pop/message_groups.h"
+#include "broker/message/message_groups.h"
 
 #include <algorithm>
 #include <functional>
