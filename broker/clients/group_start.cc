@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 
+#include "common/base/injected_bug.h"
 #include "common/message/names.h"
 
 namespace orbitmq::broker {
@@ -42,6 +43,7 @@ std::optional<proto::GroupStart> StartAfterUpdate(const GroupRef& before,
 }
 
 StartRule GroupStarts::RuleFor(const OffsetKey& key) const {
+  if (BugInjected(Bug::kIgnoreGroupStart)) return {};
   if (offsets.MayHaveUnknownGroups(key) || topics.HasUnknownConsumers(key.topic, key.queue_id))
     return {.from_first = true};
   const GroupRef group = groups.Find(key.group);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/injected_bug.h"
 #include "common/message/names.h"
 
 namespace orbitmq::broker {
@@ -17,6 +18,7 @@ constexpr Duration kAnnouncementLifetime = std::chrono::minutes(2);
 }  // namespace
 
 void FirstOffsets::Announce(const OffsetKey& key, const Start& start) {
+  if (BugInjected(Bug::kFirstOffsetVolatile)) return;
   if (ReplaysAnyHistory(key.topic) || !CheckGroupName(key.group).ok()) return;
   const TopicRef topic = deps_.starts.topics.Find(key.topic);
   if (topic == nullptr || key.queue_id < 0 || key.queue_id >= topic->config.read_queue_nums) return;

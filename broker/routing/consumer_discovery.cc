@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/base/injected_bug.h"
 #include "common/message/names.h"
 #include "store/api/archive.h"
 
@@ -134,7 +135,7 @@ Async<Done> ConsumerDiscovery::RunRound(std::set<std::string> created) {
 bool ConsumerDiscovery::CommitStarts(const std::string& topic, std::set<std::string> groups,
                                      QueueId first_queue) {
   const TopicRef entry = deps_.topics.Find(topic);
-  if (entry == nullptr) return true;
+  if (entry == nullptr || BugInjected(Bug::kIgnoreGroupStart)) return true;
   // The topic was here before, and only these queues are new to its groups.
   if (first_queue > 0) groups.merge(deps_.offsets.GroupsOf(topic));
   bool changed = false;

@@ -131,6 +131,8 @@ inline constexpr BugName kBugNames[] = {
     {"lite-subscription-not-logged", Bug::kLiteSubscriptionNotLogged, Scenario::kLite, 5},
     {"lite-no-wake-on-unblock", Bug::kLiteNoWakeOnUnblock, Scenario::kLite, 5},
     {"lite-ignores-block", Bug::kLiteIgnoresBlock, Scenario::kLite, 5},
+    {"ignore-group-start", Bug::kIgnoreGroupStart, Scenario::kDelivery, 5},
+    {"first-offset-volatile", Bug::kFirstOffsetVolatile, Scenario::kDelivery, 6},
     {"unreadable-queues", Bug::kUnreadableQueues, Scenario::kDelivery, 3},
     {"pull-skips-disputed", Bug::kPullSkipsDisputed, Scenario::kDelivery},
     {"pop-skips-disputed", Bug::kPopSkipsDisputed, Scenario::kDelivery, 2},
