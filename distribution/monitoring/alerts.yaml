@@ -204,6 +204,16 @@ groups:
             {{ $value | humanizeDuration }} overdue.
           runbook: docs/reference/alerts.md#orbitmqdeliveryoverdue
 
+      - alert: OrbitMQConflictingFilters
+        expr: max by (cluster, topic, consumer_group) (rocketmq_consumer_conflicting_filters) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Members of {{ $labels.consumer_group }} have different filters for {{ $labels.topic }}, which
+            holds its queues. mqadmin why names the members.
+          runbook: docs/reference/alerts.md#orbitmqconflictingfilters
+
       - alert: OrbitMQDeadLetters
         expr: >
           increase(rocketmq_send_to_dlq_messages_total[10m]) > 0

@@ -26,6 +26,7 @@ from harness.network import execute
 from prometheus import Prometheus, unpack_prometheus
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+HEART_BEAT, UNREGISTER_CLIENT = 34, 35
 RULES = ROOT / "distribution/monitoring/alerts.yaml"
 DASHBOARD = json.loads((ROOT / "distribution/monitoring/grafana-dashboard.json").read_text())
 # What Grafana substitutes by default.
@@ -153,6 +154,22 @@ def growing_lag_alerts_once(cluster):
     assert len(instances) == 1, f"slaves raise the alert too: {instances}"
 
 
+def conflicting_filters_alert(cluster):
+    with wire.Connection(cluster.group.master.broker) as old, \
+            wire.Connection(cluster.group.master.broker) as new:
+        def send_heartbeats():
+            for member, tag in ((old, "paid"), (new, "refunded")):
+                subscription = {"topic": "plain", "subString": tag, "tagsSet": [tag]}
+                consumer = {"groupName": "rollout", "subscriptionDataSet": [subscription]}
+                heartbeat = {"clientID": tag, "consumerDataSet": [consumer]}
+                assert member.call(HEART_BEAT, {}, json.dumps(heartbeat).encode()).code == 0
+
+        cluster.await_alert("OrbitMQConflictingFilters", "rollout have different filters for plain",
+                            meanwhile=send_heartbeats)
+        for member, tag in ((old, "paid"), (new, "refunded")):
+            member.call(UNREGISTER_CLIENT, {"clientID": tag, "consumerGroup": "rollout"})
+
+
 def nearly_reached_limit_alerts(cluster):
     cluster.call_master(UPDATE_BROKER_CONFIG, {}, b"maxTopics=100")
     with wire.Connection(cluster.group.master.broker) as connection:
@@ -255,6 +272,7 @@ def every_alert_was_provoked(cluster):
 
 CASES = (rules_are_valid_and_have_runbooks, healthy_cluster_raises_no_alert,
          dashboard_has_data_and_dead_letters_alert, growing_lag_alerts_once, nearly_reached_limit_alerts,
+         conflicting_filters_alert,
          dead_slave_alerts, blocked_replication_alerts, lost_quorum_alerts, corrupt_message_alerts,
          filling_disk_alerts, expiring_certificate_alerts, dead_master_alerts, every_alert_was_provoked)
 

@@ -28,6 +28,8 @@ def filters(context, report):
         report.case(
             title + "an invalid condition fails the consumer's startup", rejects_invalid, context, pair, name
         )
+        if pair.kind != 'apache':
+            report.case(title + 'a rollout that widens a filter skips nothing', rollout, context, pair, name)
     if context.sdk_program == 'ours':
         report.case(
             'Apache servers, sdk: logs that filters are off, then recovers', filters_disabled, context
@@ -73,6 +75,32 @@ def selects_matching(context, pair, name):
     topic = 'Sql-' + name.replace('.', '-')
     keys = fill(pair, topic, 'old')
     receive(subscribe(context, pair, name, topic), pair, topic, keys)
+
+
+def rollout(context, pair, name):
+    topic, queues = 'Rollout-' + name.replace('.', '-'), range(4)
+    with wire.Connection(pair.broker) as broker, wire.Connection(pair.namesrv) as namesrv:
+        wire.create_topic(broker, topic, len(queues))
+        until(lambda: namesrv.call(105, {'topic': topic}).code == 0, 60, 'there is a route for ' + topic)
+        where = {'namesrv': pair.namesrv, 'group': topic, 'topic': topic, 'timeout_ms': 180000}
+        old, new = (context.peer(name).begin('consume', expression=tags, **where)
+                    for tags in ('paid', 'paid||refunded'))
+
+        def received(job):
+            return {event['key'] for event in job.of('received')}
+
+        until(lambda: b'filterHold@' + topic.encode() in broker.call(28, {}).body, 60, 'both are members')
+        for job in (old, new):
+            job.until(lambda job: any(event['queues'] for event in job.of('assigned')), 60, 'its queues')
+        for tag in ('paid', 'refunded'):
+            for queue in queues:
+                properties = {'TAGS': tag, 'KEYS': f'{tag}{queue}'}
+                reply = wire.send(broker, topic, b'order', properties, queueId=queue)
+                check(reply.code == 0, 'a send failed', reply.remark)
+    until(lambda: received(old) and any('refunded' in key for key in received(new)), 60, 'both consume')
+    old.stop()
+    refunds = {f'refunded{queue}' for queue in queues}
+    new.until(lambda job: refunds <= received(job), 60, 'all refunds').stop()
 
 
 def rejects_invalid(context, pair, name):
