@@ -95,6 +95,14 @@ class ClientTable final {
 
   // Returns the group state as seen by the client on connection `peer_id`; 0 means no particular client.
   GroupView View(std::string_view group, std::string_view topic, uint64_t peer_id = 0) const;
+  // The group's member on a connection, if there is one.
+  std::optional<ClientEntry> MemberOn(std::string_view group, uint64_t peer_id) const {
+    Shard& shard = ShardOf(group);
+    const MutexLock lock(shard.mutex);
+    const auto found = shard.consumers.find(group);
+    if (found == shard.consumers.end() || !found->second.members.contains(peer_id)) return std::nullopt;
+    return found->second.members.at(peer_id).client;
+  }
   std::vector<std::string> ClientIds(std::string_view group) const;
   // The body of the response to GET_CONSUMER_LIST_BY_GROUP; empty if no member is online. It is cached,
   // because every member requests it after each change.

@@ -141,7 +141,7 @@ Status RoleMachine::FenceOffsets() {
 void RoleMachine::BecomeMaster() {
   ORBITMQ_CHECK(deps_.options.Get()->broker_role != BrokerRole::kSlave, "only a promoted broker leads");
   using enum OffsetFences::Log;
-  deps_.offsets.fences().BeginServing(deps_.store, kComplete);
+  deps_.offsets.fences().BeginServing(deps_.store, log_unverified_.exchange(false) ? kUnverified : kComplete);
   deps_.services.SetActive(true);
   TransitionTo(RoleState::kMaster);
 }

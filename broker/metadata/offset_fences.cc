@@ -205,16 +205,12 @@ std::optional<int64_t> OffsetFences::FenceOf(const OffsetKey& key, const QueuePo
 int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, const Consumer& consumer,
                                   store::QueueReader& queues) {
   offset = CheckProvisionalFence(key, offset, Use::kCommit, consumer, queues).value_or(offset);
-  return LimitCommit(key, offset, consumer.connection);
-}
-
-int64_t OffsetFences::LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection) {
   if (!used_.load()) return offset;
   const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
   const std::optional<int64_t> fence = FenceOf(key, position);
   if (!fence) return offset;
   const MutexLock lock(mutex_);
-  const auto reports = reports_.find(ReportKeyOf(key, connection));
+  const auto reports = reports_.find(ReportKeyOf(key, consumer.connection));
   return reports != reports_.end() && reports->second == kReportsMax ? offset : std::min(offset, *fence);
 }
 

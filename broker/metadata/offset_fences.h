@@ -83,7 +83,6 @@ class OffsetFences final {
   // Returns `offset`, or the fence if the consumer cannot commit that far.
   int64_t LimitCommit(const OffsetKey& key, int64_t offset, const Consumer& consumer,
                       store::QueueReader& queues);
-  int64_t LimitCommit(const OffsetKey& key, int64_t offset, uint64_t connection);
 
   struct Pull {
     int64_t offset = 0;

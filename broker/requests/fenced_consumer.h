@@ -17,14 +17,11 @@ struct FencedConsumer {
   uint64_t connection = 0;
 
   std::optional<OffsetFences::Member> operator()() const {
-    if (!clients.View(key.group, key.topic, connection).has_requester) return std::nullopt;
-    const ConsumerGroupDetails group = clients.Details(key.group).value_or(ConsumerGroupDetails{});
-    for (const ClientEntry& member : group.members) {
-      if (member.peer->id() != connection) continue;
-      return OffsetFences::Member{NameHash()(StrCat(member.user(), " ", member.client_id)),
-                                  group.message_model == proto::MessageModel::kBroadcasting};
-    }
-    return std::nullopt;
+    const std::optional<ClientEntry> member = clients.MemberOn(key.group, connection);
+    if (!member) return std::nullopt;
+    const proto::MessageModel model = clients.View(key.group, key.topic, connection).message_model;
+    return OffsetFences::Member{NameHash()(StrCat(member->user(), " ", member->client_id)),
+                                model == proto::MessageModel::kBroadcasting};
   }
 };
 

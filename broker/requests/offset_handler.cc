@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/requests/offset_handler.h"
 
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
 
 #include "broker/elected_durability/ack_gate.h"
+#include "broker/requests/fenced_consumer.h"
 #include "broker/routing/consumer_discovery.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
@@ -126,6 +128,7 @@ void OffsetHandler::ReplyWithStart(PendingQuery query, FirstOffsets::Start start
   start.committed_by_pull = query.header.orbitmq_from_last.value_or(true);
   if (AsksWhereToStart(query.header)) first_offsets_.Announce(key, start);
   if (!start.offset) return ReplyThatThereIsNoOffset(query.request, std::move(query.response));
+  deps_.offsets.fences().RecordGiven(key, *start.offset);
   ReplyWithOffset(std::move(query.request), key, *start.offset, std::move(query.response));
 }
 
@@ -211,8 +214,12 @@ Status OffsetHandler::Commit(const net::ServerRequest& request, const CommitHead
   const bool within_queue = request.command().oneway() || header.orbitmq_within_queue.value_or(false);
   const uint64_t connection = request.peer()->id();
   int64_t offset = header.commit_offset;
-  if (within_queue || forwarded || deps_.clients.View(key.group, key.topic, connection).from_requester)
-    offset = deps_.offsets.fences().LimitCommit(key, offset, connection);
+  if (within_queue || forwarded || deps_.clients.View(key.group, key.topic, connection).from_requester) {
+    const FencedConsumer sender{deps_.clients, key, connection};
+    const bool pulled = !forwarded && header.orbitmq_pulled.value_or(request.command().oneway());
+    offset =
+        deps_.offsets.fences().LimitCommit(key, offset, {connection, pulled, std::cref(sender)}, deps_.store);
+  }
   const Status committed = within_queue
                                ? deps_.offsets.CommitWithinQueue(key, offset, request.holder(), deps_.store)
                                : deps_.offsets.Commit(key, offset, request.holder());
@@ -247,14 +254,16 @@ void OffsetHandler::SearchByTime(net::ServerRequest request) {
   if (!header) return;
   const auto boundary = header->boundary_type == proto::BoundaryType::kUpper ? store::TimeBoundary::kUpper
                                                                              : store::TimeBoundary::kLower;
-  request.ReleaseFrame();
-  auto reply = [request = std::move(request)](const Result<QueueOffset>& offset) mutable {
-    if (!offset.ok())
-      return ReplyError(request, ResponseCode::kServiceNotAvailable, std::string(offset.status().text()));
-    ReplyHeader(request, proto::SearchOffsetResponseHeader{.offset = offset->value});
-  };
   QueueKey queue{header->topic, header->queue_id};
   if (!header->lite_topic.empty()) queue = {LiteQueueName(header->topic, header->lite_topic), 0};
+  request.ReleaseFrame();
+  auto reply = [&fences = deps_.offsets.fences(), queue,
+                request = std::move(request)](const Result<QueueOffset>& offset) mutable {
+    if (!offset.ok())
+      return ReplyError(request, ResponseCode::kServiceNotAvailable, std::string(offset.status().text()));
+    fences.RecordGiven(queue, request.peer()->id(), offset->value);
+    ReplyHeader(request, proto::SearchOffsetResponseHeader{.offset = offset->value});
+  };
   deps_.store.archive().OffsetAtTime(queue, FromEpochMillis(header->timestamp), boundary, std::move(reply));
 }
 
@@ -264,6 +273,7 @@ void OffsetHandler::GetMaxOffset(net::ServerRequest request) {
   const QueueKey queue{header->topic, header->queue_id};
   const int64_t end = deps_.store.Range(queue).value_or(store::OffsetRange{}).max.value;
   const auto start = first_offsets_.TakeSubstituteForEnd(queue, request.peer()->id());
+  deps_.offsets.fences().RecordGiven(queue, request.peer()->id(), end);
   ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = start.value_or(end)});
 }
 

@@ -2,6 +2,7 @@
 // A consumer that has read lost messages must not skip the new messages at their offsets.
 #include "broker/failover/controller_link.h"
 #include "broker/metadata/offset_fences.h"
+#include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "test/broker/failover/role_change_fixture.h"
 
@@ -335,6 +336,154 @@ TEST_F(OffsetFenceTest, PlannedSwitch_SetsNoFence) {
   SwitchToSlave();
   GrowAtSlave();
   EXPECT_EQ(ResumesAt(15), 15);
+}
+
+// Nothing shows the broker that its store has gone back. The consumers behave like Java's push consumer.
+class ProvisionalFenceTest : public OffsetFenceTest {
+ protected:
+  // The queue has 20 messages, of which the store had `kept` when the broker started.
+  void StartWith(int kept) {
+    Start();
+    if (kept > 0) {
+      SendTo(0, kept);
+      Crash();
+      Start();
+    }
+    Run(seconds(1));  // Until it leads.
+    SendTo(0, 20 - kept);
+    Run(seconds(1));
+  }
+  void Join(const std::string& client_id, proto::MessageModel model = proto::MessageModel::kClustering) {
+    proto::HeartbeatData heartbeat;
+    heartbeat.client_id = client_id;
+    proto::ConsumerData& consumer = heartbeat.consumer_data_set.emplace_back();
+    consumer.group_name = "G";
+    consumer.message_model = model;
+    consumer.subscription_data_set.push_back(*BuildSubscription("T", "*", "TAG"));
+    ASSERT_EQ(caller_->CallWithoutHeader(RequestCode::kHeartBeat, proto::EncodeBody(heartbeat)).code, 0);
+  }
+  void JoinBroadcast(const std::string& client_id) { Join(client_id, proto::MessageModel::kBroadcasting); }
+  // Like ResumesAt. A pull from the end of the queue gets no message.
+  int64_t PushedFrom(int64_t offset, std::optional<int64_t> commit = {}, int32_t count = 1) {
+    proto::Command pull = PullRequest({.offset = offset,
+                                       .wait = Millis(100),
+                                       .max = count,
+                                       .extra_flags = commit ? pull_flag::kCommitOffset : 0,
+                                       .with_subscription = false,
+                                       .language = proto::Language::kJava});
+    pull.ext.Set("commitOffset", StrCat(commit.value_or(0)));
+    last_ = CallLeader(std::move(pull));
+    return last_.code == 0 ? offset
+                           : proto::DecodeHeader<proto::PullMessageResponseHeader>(last_)->next_begin_offset;
+  }
+};
+
+TEST_F(ProvisionalFenceTest, EmptyDirectory_ConsumerGoesBack_HoweverLate) {
+  StartWith(0);
+  Run(2 * OffsetFences::kReturnPeriod);
+  EXPECT_EQ(PushedFrom(15, 15), 0) << "before its heartbeat";
+  EXPECT_EQ(last_.code, ResponseCode::kPullOffsetMoved);
+  Join("stale");
+  EXPECT_EQ(PushedFrom(15, 15), 0);
+  EXPECT_EQ(PushedFrom(25, 25), 0);
+  EXPECT_EQ(CommittedOffset("T"), 0);
+  EXPECT_TRUE(Logged("this store never gave out"));
+  EXPECT_EQ(PushedFrom(0), 0);
+  EXPECT_EQ(PushedFrom(15, 15), 15);
+  EXPECT_EQ(CommittedOffset("T"), 15);
+}
+
+TEST_F(ProvisionalFenceTest, Snapshot_CommitBeforeThePull_StopsAtTheFence) {
+  StartWith(10);
+  Join("stale");
+  CommitAsConsumer(15);
+  EXPECT_EQ(CommittedOffset("T"), 10);
+  EXPECT_EQ(PushedFrom(15), 10);
+}
+
+TEST_F(ProvisionalFenceTest, LitePullConsumer_GoesBack_ButMaySeek) {
+  StartWith(10);
+  const PullArguments pull{.offset = 15, .wait = Millis(100), .extra_flags = pull_flag::kLitePull};
+  EXPECT_EQ(Pull(pull).code, ResponseCode::kPullOffsetMoved);
+  ASSERT_EQ(MaxOffsetAt(kMaster, 0), 20);
+  EXPECT_EQ(Pull(pull).code, 0);
+}
+
+TEST_F(ProvisionalFenceTest, NewConsumer_StartsAtTheEnd_WhichHelpsNoOtherConnection) {
+  StartWith(0);
+  ASSERT_EQ(MaxOffsetAt(kMaster, 0), 20);
+  auto asker = std::exchange(caller_, NewCaller("stale", "10.0.8.1"));
+  JoinBroadcast("stale");
+  EXPECT_EQ(PushedFrom(20), 0);
+  caller_.swap(asker);
+  JoinBroadcast("new");
+  EXPECT_EQ(PushedFrom(20), 20);
+}
+
+TEST_F(ProvisionalFenceTest, Broadcasting_LateMemberGoesBack_ReconnectedOneDoesNot) {
+  StartWith(0);
+  JoinBroadcast("early");
+  EXPECT_EQ(PushedFrom(5), 0);
+  EXPECT_EQ(PushedFrom(0, {}, 18), 0);
+  BecomeAnotherClient();
+  EXPECT_EQ(PushedFrom(18), 18);
+  JoinBroadcast("early");
+  EXPECT_EQ(PushedFrom(19), 19);
+  BecomeAnotherClient();
+  JoinBroadcast("late");
+  EXPECT_EQ(PushedFrom(5), 0);
+}
+
+TEST_F(ProvisionalFenceTest, NewProcessWithAnOffsetOfItsGroup_IsServed) {
+  StartWith(0);
+  JoinBroadcast("first");
+  EXPECT_EQ(PushedFrom(0, {}, 18), 0);
+  BecomeAnotherClient();
+  JoinBroadcast("second");
+  EXPECT_EQ(PushedFrom(12), 12);
+}
+
+TEST_F(ProvisionalFenceTest, OrdinaryRestart_RepeatsNothing) {
+  StartWith(10);
+  Join("member");
+  EXPECT_EQ(PushedFrom(10, 3, 10), 10);
+  Crash();
+  Start();
+  Run(seconds(1));
+  SendTo(0, 10);
+  Run(seconds(1));
+  EXPECT_EQ(PushedFrom(20, 20), 20);
+  EXPECT_EQ(CommittedOffset("T"), 20);
+  EXPECT_FALSE(Logged("this store never gave out"));
+}
+
+TEST_F(ProvisionalFenceTest, ConsumerThatInsists_IsServed) {
+  StartWith(0);
+  for (int i = 0; i < OffsetFences::kReportsMax; ++i) EXPECT_EQ(PushedFrom(15), 0);
+  EXPECT_EQ(PushedFrom(15), 15);
+}
+
+TEST_F(ProvisionalFenceTest, PlannedSwitch_TakesNone) {
+  StartBothInSync();
+  SwitchToSlave();
+  GrowAtSlave();
+  EXPECT_EQ(PushedFrom(15), 15);
+}
+
+TEST_F(ProvisionalFenceTest, RestartOfAReplica_AcceptsOffsetsFromItsSlave) {
+  StartBothInSync();
+  Crash();
+  Start(Master());
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Eventually([&] { return SendAt(kMaster) == 0; }));
+  Run(seconds(1));
+  EXPECT_EQ(PushedFrom(15), 15);
+}
+
+TEST_F(ProvisionalFenceTest, PowerLoss_BroadcastingMemberGoesBackAfterTheReturnPeriod) {
+  CrashAndGrow();
+  Run(2 * OffsetFences::kReturnPeriod);
+  JoinBroadcast("late");
+  EXPECT_EQ(PushedFrom(15), 10);
 }
 
 TEST(ControllerViewTest, ElectionIsCleanOnlyAfterTheLastSetWasSeen) {
