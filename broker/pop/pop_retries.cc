@@ -504,6 +504,7 @@ void PopRetries::OnCopyFailed(const PopMessageRef& ref, const Status& error) {
   }
   if (!IsPermanentReadError(error)) return ScheduleRetry(ref, kCopyRetryDelay);
   deps_.counters.lost.Add();
+  deps_.service.offsets.gaps().CountUnreadable({queue->group, queue->queue}, {ref.offset});
   Remove(*queue, ref.offset);
 }
 
