@@ -115,6 +115,7 @@ Result<PopQueue*> PopTracker::FindOrCreate(const OffsetKey& key, PopStart start,
   const auto range = context_.store.Range(queue_key).value_or(store::OffsetRange{});
   auto begin = offsets.Query(key);
   if (begin) begin = offsets.TakePendingReset(key, *begin).value_or(*begin);
+  if (begin) offsets.gaps().CountPoppedToStart({std::string(key.group), queue_key}, *begin);
   const Result<int64_t> chosen = begin ? Result<int64_t>(*begin) : ChoosePopStart(context_, key, start);
   if (!chosen.ok()) return chosen.status();
   const int64_t next = std::clamp(*chosen, range.min.value, range.max.value);
