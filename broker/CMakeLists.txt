@@ -17,6 +17,7 @@ orbitmq_module(NAME broker
   SRCS
     body_subjects.cc
     broker.cc
+    gaps/gap_ledger.cc
     grpc/broker_links.cc
     grpc/client_session.cc
     grpc/cluster_view.cc

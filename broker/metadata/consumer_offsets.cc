@@ -500,4 +500,3 @@ void ConsumerOffsets::Flush(Completion<Done> done) {
 }
 
 }  // namespace orbitmq::broker
-#include "broker/gaps/gap_ledger.cc"
