@@ -37,7 +37,7 @@ class FirstOffsets final {
   struct Start {
     uint64_t connection = 0;
     std::optional<int64_t> offset{};  // Empty if the consumer chooses.
-    // If the consumer goes on to ask for the end of the queue, it is told this offset.
+    // If the consumer then asks for the end of the queue, it is told this offset.
     std::optional<int64_t> instead_of_end{};
     bool committed_by_pull = true;
   };
