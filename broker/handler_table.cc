@@ -394,7 +394,7 @@ Handlers::Handlers(const Dependencies& p)
            ClusterOf(p),
            [&role = p.replica.deps.role_view] { return role.state() == RoleView::State::kMaster; }}),
       lite_lag({p.env.clock(), p.replica.deps.worker, p.options, p.topics, p.groups, p.offsets, p.store,
-                p.services, p.deleted_unread}),
+                p.services}),
       lite_expiry({p.env, p.replica.deps.worker, p.options, p.identity, p.topics, p.offsets,
                    p.services.terms(), p.replica.deps.format_level, p.store, p.durable_state, lite_lag}),
       lite_admin({p.options, p.topics, p.groups, p.offsets, p.store, p.services, p.limits, lite_lag,
@@ -440,7 +440,6 @@ Handlers::Handlers(const Dependencies& p)
            }}),
       metric_sweeper({p.env.clock(), p.topics, p.groups, p.stats, p.deleted_unread, p.services}),
       unread_scanner({p.env.clock(), p.replica.deps.worker, p.options, p.topics, p.offsets, p.store,
-                      p.deleted_unread,
                       [&replica = p.replica] {
                         return replica.deps.role_view.state() == RoleView::State::kMaster ||
                                replica.tables.copied_generation() != 0;

@@ -77,7 +77,6 @@ class LiteLag final {
     const ConsumerOffsets& offsets;
     store::MessageStore& store;
     MasterServices& services;
-    class DeletedUnreadCounter& deleted_unread;
   };
   explicit LiteLag(Dependencies deps);
   ~LiteLag();

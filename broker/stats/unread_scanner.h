@@ -31,7 +31,6 @@ class UnreadScanner final {
     const TopicTable& topics;
     const ConsumerOffsets& offsets;
     store::MessageStore& store;
-    class DeletedUnreadCounter& losses;
     // A replica's saved tables may lack the groups and resets from while it was down.
     std::function<bool()> tables_are_current;
   };
