@@ -75,6 +75,8 @@ orbitmq_test(NAME broker_features_test
     message/deduplicator_test.cc
     metadata/apache_store_test.cc
     metadata/derived_topics_test.cc
+    gaps/deleted_unread_test.cc
+    gaps/hidden_lookups_test.cc
     lite/lite_expiry_test.cc
     metadata/reserve_time_test.cc
     metadata/table_journal_test.cc
