@@ -91,9 +91,10 @@ proto::ConsumeStats OffsetAdmin::StatsOf(const std::string& group, const proto::
     proto::OffsetWrapper offset;
     const store::OffsetRange range = deps_.store.Range(queue).value_or(store::OffsetRange{});
     offset.broker_offset = range.max.value;
-    offset.consumer_offset = deps_.offsets.Query(key).value_or(0);
-    // Tools compute the lag from these offsets, and it must not include hidden messages.
-    if (proto::ReserveTimeOf(topic) || IsLiteQueue(topic.topic_name))
+    const std::optional<int64_t> committed = deps_.offsets.Query(key);
+    offset.consumer_offset = committed.value_or(0);
+    // Tools compute the lag from these offsets, and it must not include messages that are gone.
+    if (committed || proto::ReserveTimeOf(topic) || IsLiteQueue(topic.topic_name))
       offset.consumer_offset = std::max(offset.consumer_offset, range.min.value);
     const QueuePosition position = deps_.offsets.Position(key);
     offset.pull_offset = std::max(offset.consumer_offset, position.next_pull.get().value_or(0));

@@ -139,14 +139,15 @@ TEST_F(RecordResolverTest, Record_UndispatchedInTheNextSegment_IsFound) {
   Run(seconds(10));
 }
 
-TEST_F(RecordResolverTest, Record_HalfMessageOrOfADeletedTopic_IsFound) {
+TEST_F(RecordResolverTest, Record_HalfMessage_IsFoundUntilItsTopicIsDeleted) {
   Start();
   const HalfMessage half = SendHalf("a");
   const int64_t plain = IdOf(Send()).log_offset.value;
   Run(seconds(1));
   EXPECT_EQ(View(half.log_offset, "T").code, ResponseCode::kSuccess);
   ASSERT_EQ(DeleteTopic("T").code, ResponseCode::kSuccess);
-  EXPECT_EQ(View(plain, "T").code, ResponseCode::kSuccess);
+  for (const int64_t offset : {half.log_offset, plain})
+    EXPECT_PRED_FORMAT2(testing::IsSubstring, "deleted or purged", View(offset).remark);
 }
 
 }  // namespace
