@@ -374,6 +374,8 @@ class Searcher final {
       auto slice = Read({queue.queue, queue.id, selection.next},
                         std::min(*capacity - selected_new_count_, RemainingCount(selection)));
       if (!slice || slice->next_begin.value <= selection.next) return;
+      if (const QueueOffset from{selection.next}; !store::GapsOf(*slice, from).empty())
+        search_.service.offsets.gaps().CountPop({queue.group, queue.queue}, *slice, from);
       selection.next = slice->next_begin.value;
       selection.messages.reserve(selection.redelivered + slice->offsets.size());
       for (size_t i = 0; i < slice->offsets.size(); ++i) {
@@ -462,6 +464,7 @@ class Searcher final {
       if (!IsPermanentReadError(message.status())) return false;
       search_.counters.lost.Add();
       ++lost_count_;
+      search_.service.offsets.gaps().CountUnreadable({queue.group, queue.queue}, {offset});
       search_.tracker.Remove(queue, offset);
       return true;
     }
