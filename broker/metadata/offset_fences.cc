@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "common/message/names.h"
@@ -138,7 +139,7 @@ void OffsetFences::RemoveTopic(std::string_view topic) {
 void OffsetFences::BeginServing(store::MessageStore& store, Log log) {
   const bool was_set = awaits_serving_.exchange(false);
   DropProvisionalFences();
-  if (was_set || log == Log::kUnverified) {
+  if ((was_set || log == Log::kUnverified) && !BugInjected(Bug::kOffsetOutlivesStore)) {
     std::unordered_map<uint64_t, int64_t> ends;
     for (const QueueKey& queue : store.Queues()) {
       if (IsLiteQueue(queue.topic)) continue;

@@ -133,6 +133,7 @@ inline constexpr BugName kBugNames[] = {
     {"lite-ignores-block", Bug::kLiteIgnoresBlock, Scenario::kLite, 5},
     {"ignore-group-start", Bug::kIgnoreGroupStart, Scenario::kDelivery, 5},
     {"first-offset-volatile", Bug::kFirstOffsetVolatile, Scenario::kDelivery, 6},
+    {"offset-outlives-store", Bug::kOffsetOutlivesStore, Scenario::kDelivery, 9},
     {"unreadable-queues", Bug::kUnreadableQueues, Scenario::kDelivery, 3},
     {"pull-skips-disputed", Bug::kPullSkipsDisputed, Scenario::kDelivery},
     {"pop-skips-disputed", Bug::kPopSkipsDisputed, Scenario::kDelivery, 2},
