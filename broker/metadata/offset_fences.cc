@@ -256,10 +256,16 @@ std::optional<int64_t> OffsetFences::CheckSavedFence(const OffsetKey& key, const
 std::optional<int64_t> OffsetFences::CheckProvisionalFence(const OffsetKey& key, int64_t offset, Use use,
                                                            const Consumer& consumer,
                                                            store::QueueReader& queues) {
-  if (!consumer.follows_broker || !provisional_.load()) return std::nullopt;
+  if (!provisional_.load()) return std::nullopt;
   const uint64_t connection = KeyOf(Fact::kConnection, key, consumer.connection);
   if (const MutexLock lock(mutex_); Recall(connection) == kPassedAsMember) return std::nullopt;
   if (!CanBeFenced(key.group, key.topic)) return std::nullopt;
+  if (!consumer.follows_broker) {
+    // An application that chooses where to pull may also choose what to commit.
+    const MutexLock lock(mutex_);
+    if (use != Use::kCommit) Remember(connection, kPassed);
+    return std::nullopt;
+  }
   const std::optional<Member> member = consumer.find_member();
   const auto [min, max] = queues.Range({std::string(key.topic), key.queue_id}).value_or(store::OffsetRange{});
   const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
