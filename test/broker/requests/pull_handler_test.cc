@@ -310,6 +310,7 @@ TEST_F(PullHandlerTest, LitePull_And_CommitFlag_Work) {
   Start();
   ASSERT_EQ(Send().code, ResponseCode::kSuccess);
   Run(milliseconds(200));
+  ASSERT_EQ(Decode(Pull()).size(), 1u);
   Command request = PullRequest({.offset = 0,
                                  .extra_flags = pull_flag::kCommitOffset | pull_flag::kLitePull,
                                  .code = RequestCode::kLitePullMessage});
@@ -392,6 +393,7 @@ TEST_F(PullHandlerTest, ParkedPull_SubscriptionChanges_UsesTheNewTags) {
   ASSERT_EQ(Send(tagged("A")).code, ResponseCode::kSuccess);
   ASSERT_EQ(Heartbeat(*caller_, "c1", "G", "T", "A", 1).code, ResponseCode::kSuccess);
   Run(milliseconds(200));
+  ASSERT_EQ(Decode(Pull({.with_subscription = false})).size(), 1u);
   PullArguments arguments{.offset = 1, .wait = seconds(15), .with_subscription = false};
   auto response = caller_->CallAsync(PullRequest(arguments), seconds(20));
   Run(milliseconds(200));
