@@ -381,10 +381,9 @@ void Telemetry::InferSubscription(const std::string& group, const SubscriptionDa
 
 void Telemetry::RecordReceive(const std::string& group, const SubscriptionData& subscription,
                               const std::string& broker_name, bool ordered) {
-  if (infers_subscriptions_) {
-    fifo_ = ordered;
-    InferSubscription(group, subscription);
-  }
+  if (infers_subscriptions_) fifo_ = ordered;
+  // A client reports a changed filter only with its next settings, and the old one would hold its pops.
+  if (infers_subscriptions_ || IsSubscribedTo(subscription.topic)) InferSubscription(group, subscription);
   if (!IsSubscribedTo(subscription.topic)) return;
   receives_[{subscription.topic, broker_name, proto::kPopAnyQueue}].last_pop_timestamp =
       session_.context().env.clock().WallMillis();

@@ -190,11 +190,12 @@ void PopPolls::Continue(DiskTurn turn) {
 
 // A short poll waits for a download. A long one ends soon after a failure, because only another search
 // repeats the download, but not immediately, because some clients retry without a pause.
-void PopPolls::AdjustDeadline(ParkedPoll& parked, store::Blocked archive) {
-  if (archive == store::Blocked::kNo) return;
+// A held poll ends as soon, because nothing wakes it when the members agree.
+void PopPolls::AdjustDeadline(ParkedPoll& parked, const PopSearchResult& found) {
+  if (found.archive == store::Blocked::kNo && !found.held) return;
   MonoTime& deadline = parked.poll.deadline;
   const MonoTime soon = deps_.service.env.clock().Monotonic() + kArchiveWait;
-  if (archive == store::Blocked::kArchiveFailed) {
+  if (found.archive == store::Blocked::kArchiveFailed || found.archive == store::Blocked::kNo) {
     const bool scheduled = deadlines_.erase({deadline, parked.id}) > 0;
     deadline = std::min(deadline, soon);
     if (scheduled) deadlines_.emplace(deadline, parked.id);
@@ -227,7 +228,8 @@ PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
                                         parked.request, reads, lite_client});
   if (lite_client != nullptr && !found.delivered.empty()) deps_.lite.Delivered(*lite_client, found.delivered);
   if (poll.kind == PopPoll::Kind::kPeek) found.header.pop_time = 0;
-  AdjustDeadline(parked, found.archive);
+  AdjustDeadline(parked, found);
+  parked.held = found.held;
   const auto add_gaps = [&] {
     if (poll.kind == PopPoll::Kind::kPop)
       found.header.orbitmq_gaps = deps_.service.offsets.gaps().TakeNotices(poll.group, poll.topic);
@@ -237,6 +239,8 @@ PopPolls::Outcome PopPolls::Search(ParkedPoll& parked, PopReads& reads) {
   } else if (reads.missed()) {
     return Outcome::kAwaitsDisk;
   } else if (const size_t bytes = found.bytes; bytes > 0) {
+    // Other members may have been waiting at these messages.
+    if (deps_.service.clients.disagreements().Find(poll.group, poll.topic)) Wake(SubscriptionOfPoll(poll));
     add_gaps();
     auto undelivered = lifetime_.GuardOn(deps_.service.executor,
                                          [this, delivered = std::move(found.delivered)](int64_t pop_ms) {
@@ -348,7 +352,7 @@ bool PopPolls::RetryPolls(const PopSubscription& subscription, Round& round, Mon
     if (outcome == Outcome::kEmpty) {
       if (parked.throttled != nullptr) {
         throttled_.insert(id);
-      } else if (parked.poll.kind == PopPoll::Kind::kPop) {
+      } else if (parked.poll.kind == PopPoll::Kind::kPop && !parked.held) {
         round.empty_queues.insert(scope);
       }
       continue;

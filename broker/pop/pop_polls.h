@@ -101,6 +101,7 @@ class PopPolls final {
     MonoTime skipped_at = kNever;  // Set while another poll with `wake_one` has been notified instead.
     uint64_t seed = 0;         // PopSearch::random. A search that is repeated after a miss keeps its order.
     uint64_t disk_ticket = 0;  // Its position among the polls that await the disk, or 0.
+    bool held = false;         // See PopSearchResult::held. Pops with other filters may still find messages.
   };
   // A group's turn to read for one poll. It moves between this executor and the read pool.
   struct DiskTurn {
@@ -123,7 +124,7 @@ class PopPolls final {
   enum class Outcome : uint8_t { kReplied, kEmpty, kAwaitsDisk };
   Outcome TryServe(ParkedPoll& parked);
   Outcome Search(ParkedPoll& parked, PopReads& reads);
-  void AdjustDeadline(ParkedPoll& parked, store::Blocked archive);
+  void AdjustDeadline(ParkedPoll& parked, const PopSearchResult& found);
   void RunDiskTurns();
   void Continue(DiskTurn turn);
   void ExemptUndelivered(const std::vector<std::pair<uint64_t, OffsetRun>>& delivered, int64_t pop_ms);

@@ -26,7 +26,7 @@ const PopReads::Read* PopReads::FindFetched(const Position& at, Kind kind) {
 }
 
 std::optional<store::QueueSlice> PopReads::Slice(const Position& from, const store::ReadLimits& limits,
-                                                 const FilterRef& filter) {
+                                                 const FilterRef& filter, const HoldRef& hold) {
   if (missed()) return std::nullopt;
   if (const Read* read = FindFetched(from, Kind::kSlice)) {
     store::QueueSlice slice = *read->slice;
@@ -40,7 +40,8 @@ std::optional<store::QueueSlice> PopReads::Slice(const Position& from, const sto
     return slice;
   }
   auto slice = store_.ReadInMemory(from.queue, QueueOffset{from.offset}, limits, filter.get());
-  if (!slice && !exhausted()) missed_ = Read{from.queue, from.incarnation, from.offset, limits, filter};
+  if (slice && hold != nullptr) held_ |= hold->Apply(*slice);
+  if (!slice && !exhausted()) missed_ = Read{from.queue, from.incarnation, from.offset, limits, filter, hold};
   return slice;
 }
 
@@ -60,6 +61,7 @@ void PopReads::Fetch() {
   ++fetch_count_;
   if (read.limits) {
     read.slice = store_.Read(read.queue, QueueOffset{read.offset}, *read.limits, read.filter.get());
+    if (read.hold != nullptr) held_ |= read.hold->Apply(*read.slice);
   } else {
     read.message = ReadMessageAtQueueOffset(store_, read.queue, read.offset);
   }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/clients/filter_hold.h"
 #include "broker/pop/pop_journal.h"
 
 namespace orbitmq::broker {
@@ -23,12 +24,15 @@ class PopReads final {
   };
   explicit PopReads(store::MessageStore& store) : store_(store) {}
 
-  // These two return nullopt from the first miss on. `filter` must be the same in all calls.
+  // These two return nullopt from the first miss on. `hold`, unless it is null, is part of `filter`, and
+  // is applied to the slice.
   std::optional<store::QueueSlice> Slice(const Position& from, const store::ReadLimits& limits,
-                                         const FilterRef& filter);
+                                         const FilterRef& filter, const HoldRef& hold);
   // Errors: those of ReadMessageAtQueueOffset.
   std::optional<Result<StoredMessage>> Message(const Position& at);
 
+  // Whether a hold has ended a slice.
+  bool held() const { return held_; }
   // Whether the search must be repeated after a Fetch.
   bool missed() const { return missed_.has_value(); }
   // Whether further misses are ignored, so that a poll ends even if other pops keep overtaking it.
@@ -46,6 +50,7 @@ class PopReads final {
     int64_t offset = 0;
     std::optional<store::ReadLimits> limits{};  // Set for a slice.
     FilterRef filter{};
+    HoldRef hold{};
     std::optional<store::QueueSlice> slice{};
     std::optional<Result<StoredMessage>> message{};
     bool used = false;
@@ -57,6 +62,7 @@ class PopReads final {
   std::optional<Read> missed_;
   std::vector<Read> fetched_;
   int fetch_count_ = 0;
+  bool held_ = false;
 };
 
 }  // namespace orbitmq::broker

@@ -236,6 +236,7 @@ class PopRequestDecoder final {
     auto filter = filters_.Resolve(header.topic, header.exp, header.exp_type);
     if (!filter.ok()) return Reject(filter.status().wire_code(), std::string(filter.status().text()));
     poll.filter = *std::move(filter);
+    poll.expression = header.exp;
     const size_t compiled_bytes = poll.filter == nullptr ? 0 : poll.filter->cost().bytes;
     poll.filter_bytes = std::max(header.exp.size() * kFilterBytesPerTextByte, compiled_bytes);
     return poll;

@@ -31,7 +31,8 @@ struct PopPoll {
   MonoTime deadline{};
   bool from_first = true;
   FilterRef filter{};
-  size_t filter_bytes = 0;  // The estimated memory of the filter.
+  std::string expression{};  // The text of `filter`.
+  size_t filter_bytes = 0;   // The estimated memory of the filter.
   bool ordered = false;
   std::string attempt_id{};
   std::string lease_holder{};  // A client id, or empty.

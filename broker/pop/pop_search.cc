@@ -62,6 +62,7 @@ class Searcher final {
       search_.service.offsets.RecordPopRequest(poll_.group, poll_.topic);
     if (search_.reads.missed()) return {.messages_available = result_.messages_available};
     result_.stopped_early |= search_.reads.exhausted();
+    result_.held |= search_.reads.held();
     result_.records.reserve(selected_count_);
     for (Selection& selection : selections_) Deliver(selection);
     return std::move(result_);
@@ -313,23 +314,42 @@ class Searcher final {
   std::optional<store::QueueSlice> Read(const PopReads::Position& from, size_t count) {
     const auto options = search_.service.options.Get();
     const auto bytes = static_cast<int32_t>(kPopReplyBytes);
-    auto slice = search_.reads.Slice(from,
-                                     {.messages_max = static_cast<int32_t>(count),
-                                      .bytes_max_hot = std::min(bytes, options->max_transfer_bytes_in_memory),
-                                      .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
-                                      .messages_max_cold = options->max_transfer_count_in_disk,
-                                      .hot_bytes = HotBytesOf(*options)},
-                                     WithoutForeignRetries(poll_.filter, {poll_.group, from.queue.topic}));
+    auto slice = search_.reads.Slice(
+        from,
+        {.messages_max = static_cast<int32_t>(count),
+         .bytes_max_hot = std::min(bytes, options->max_transfer_bytes_in_memory),
+         .bytes_max_cold = std::min(bytes, options->max_transfer_bytes_in_disk),
+         .messages_max_cold = options->max_transfer_count_in_disk,
+         .hot_bytes = HotBytesOf(*options)},
+        WithoutForeignRetries(hold_ == nullptr ? poll_.filter : hold_, {poll_.group, from.queue.topic}),
+        hold_);
     if (slice) RecordArchiveRead(slice->blocked);
     return slice;
   }
 
-  // Also returns true if checking is too expensive. The resulting pop then advances the group.
+  // Also returns true if checking is too expensive. The resulting pop then advances the group, unless
+  // it is held, in which case the consumer would spin.
   bool MayMatch(const PopReads::Position& from, QueueOffset end) {
-    if (empty_reads_++ >= kEmptyReadsMax) return true;
+    const bool expensive = end.value - from.offset > kNotificationScanMax || empty_reads_++ >= kEmptyReadsMax;
+    if (expensive && hold_ == nullptr) return true;
     const auto slice = Read(from, 1);
     if (!slice) return false;
     return slice->record_count > 0 || (slice->next_begin.value > from.offset && slice->next_begin < end);
+  }
+
+  // In-flight messages are read again without a filter, but clients drop those with other tags.
+  bool IsHeld(const StoredMessage& message) {
+    const bool held = hold_ != nullptr && hold_->StopsAt(message.record.view());
+    result_.held |= held;
+    return held;
+  }
+
+  bool MayRedeliver(const PopQueue& queue) {
+    if (hold_ == nullptr) return true;
+    const int64_t offset =
+        poll_.ordered ? queue.FirstAtOrAfter(0)->offset : *queue.message_groups.ready().begin();
+    const auto first = search_.reads.Message({queue.queue, queue.id, offset});
+    return first && !(first->ok() && IsHeld(**first));
   }
 
   // Serves peeks and notifications, which put nothing in flight.
@@ -343,9 +363,9 @@ class Searcher final {
     if (poll_.kind == PopPoll::Kind::kNotification) {
       const bool redelivers = queue != nullptr && !(poll_.ordered ? queue->in_flight.empty()
                                                                   : queue->message_groups.ready().empty());
-      result_.messages_available =
-          redelivers ||
-          (rest > 0 && (poll_.filter == nullptr || rest > kNotificationScanMax || MayMatch(from, range.max)));
+      result_.messages_available = redelivers && MayRedeliver(*queue);
+      if (result_.messages_available || (redelivers && poll_.ordered)) return;
+      result_.messages_available = rest > 0 && (poll_.filter == nullptr || MayMatch(from, range.max));
       return;
     }
     result_.header.rest_num += rest;
@@ -468,6 +488,7 @@ class Searcher final {
       search_.tracker.Remove(queue, offset);
       return true;
     }
+    if (IsHeld(*message)) return false;
     Count(message->record);
     ++selection.redelivered;
     selection.messages.emplace_back(offset, std::move(message->record));
@@ -530,6 +551,8 @@ class Searcher final {
 
   const PopSearch& search_;
   const PopPoll& poll_;
+  const HoldRef hold_ = FindPopHold(search_.service.clients, search_.service.groups,
+                                    {poll_.group, poll_.topic, poll_.expression, poll_.filter});
   Random random_;
   size_t messages_max_ = static_cast<size_t>(poll_.messages_max);
   bool by_priority_ = false;

@@ -26,6 +26,7 @@ struct PopSearchResult {
   size_t bytes = 0;
   bool messages_available = false;  // Notifications only: a pop may find messages.
   bool stopped_early = false;       // The search stopped after the filter dropped many messages; more remain.
+  bool held = false;                // It waits at a message that only another member wants.
   std::string limit_reason{};       // If not empty, describes the limit that stopped the search.
   store::Blocked archive = store::Blocked::kNo;  // kDownloading if any download is in progress.
   PopWindowCheck throttled{};                    // Null unless the consumer's window was full.

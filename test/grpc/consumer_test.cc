@@ -125,6 +125,17 @@ TEST_F(GrpcConsumerTest, Receive_TagWithTheSameHash_IsNotDelivered) {
   EXPECT_EQ(app_->Receive().status.code, Code::kMessageNotFound);
 }
 
+TEST_F(GrpcConsumerTest, Receive_AnotherMemberWantsTheMessage_WaitsUntilThatMemberNarrowsItsFilter) {
+  const auto wide = NewApp({.metadata = {{"x-mq-client-id", "wide"}}});
+  const auto telemetry = wide->Announce(ConsumerSettings());
+  pb::ReceiveMessageRequest request = ReceiveRequest();
+  request.filter_expression = {pb::FilterType::kTag, "paid"};
+  EXPECT_EQ(app_->Receive(request).status.code, Code::kMessageNotFound);
+  for (const char* tag : {"refunded", "paid"}) app_->Send(NewMessage(tag, {.tag = tag}));
+  EXPECT_EQ(app_->Receive(request).status.code, Code::kMessageNotFound);
+  EXPECT_EQ(wide->Receive(request).messages.at(0).body.view(), "paid");
+}
+
 TEST_F(GrpcConsumerTest, Receive_InvalidRequest_GetsTheProxysCode) {
   const auto code_with = [this](auto change) {
     pb::ReceiveMessageRequest request = ReceiveRequest();
