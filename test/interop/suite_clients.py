@@ -4,7 +4,7 @@
 import collections
 
 from harness import check, until, wire
-from interop import peers
+from interop import peers, popping
 
 MODES = ('sync', 'async', 'oneway', 'batch', 'compressed')
 COUNT = 8
@@ -43,6 +43,8 @@ def matrix(context, report, pair, suite, names):
             title + 'consume one tag', consume_tag, context, pair, name, topic, group + '-tag', dict(expected)
         )
         report.case(title + 'retry into the dead-letter queue', retry, context, pair, name, group)
+        if pair.kind == 'ours':
+            report.case(title + "the group's retry limit applies", group_retry, context, pair, name, group)
         report.case(title + 'the load command reports results', measure, context, pair, name, suite)
 
 
@@ -138,7 +140,12 @@ def check_received(events, expected):
         check(event['tag'] == tag and event['reconsume'] == 0, 'wrong tag or reconsume count', event)
 
 
-def retry(context, pair, name, group):
+def group_retry(context, pair, name, group):
+    popping.create_group(pair.broker, group + '-tag', retryMaxTimes=RETRY_TIMES)
+    retry(context, pair, name, group + '-tag', client_limit=-1)
+
+
+def retry(context, pair, name, group, client_limit=RETRY_TIMES):
     """Fails every delivery until the message reaches the dead-letter queue.
 
     The group must have consumed before, because a client discovers a new retry topic only when it polls its
@@ -159,7 +166,7 @@ def retry(context, pair, name, group):
         group=group,
         topic=topic,
         fail='on',
-        max_reconsume=RETRY_TIMES,
+        max_reconsume=client_limit,
         timeout_ms=60000,
     )
     total = RETRY_MESSAGES * (RETRY_TIMES + 1)

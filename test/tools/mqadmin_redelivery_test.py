@@ -135,14 +135,14 @@ def dead_letter_resent_to_a_pop_group_counts_as_lag(fixture):
 
 @case
 def why_counts_a_retry_that_waits_for_a_timer(fixture):
-    topic = fixture.topic("Patient", queues=1)
+    topic = fixture.topic("Daily", queues=1)
     policy = {"type": "CUSTOMIZED", "customizedRetryPolicy": {"next": [86_400_000]}}
-    fixture.run("updateSubGroup", "-b", fixture.broker, "-g", "patient", "-p", json.dumps(policy))
+    fixture.run("updateSubGroup", "-b", fixture.broker, "-g", "daily", "-p", json.dumps(policy))
     with wire.Connection(fixture.broker) as connection:
         offset = int(connection.call(*wire.send_request(topic, b"m", {})).ext["msgId"][16:], 16)
-        fixture.until(lambda: fixture.run("consume", "-t", topic, "-g", "patient", "-e").stdout)
-        assert connection.call(36, {"group": "patient", "offset": offset, "delayLevel": 0}).code == 0
-    fixture.until(lambda: json.loads(fixture.call("why", "patient", "--json").stdout)["scheduledRetries"] == 1)
+        fixture.until(lambda: fixture.run("consume", "-t", topic, "-g", "daily", "-e").stdout)
+        assert connection.call(36, {"group": "daily", "offset": offset, "delayLevel": 0}).code == 0
+    fixture.until(lambda: json.loads(fixture.call("why", "daily", "--json").stdout)["scheduledRetries"] == 1)
 
 
 if __name__ == "__main__":

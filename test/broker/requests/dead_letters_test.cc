@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A message becomes a dead letter only after it has exhausted its own retries, and is then retained.
+#include <chrono>
 #include <set>
 #include <string>
 #include <vector>
@@ -79,11 +80,11 @@ class GroupRetriesTest : public DeadLettersTest {
             .code,
         ResponseCode::kSuccess);
   }
-  // Returns the seconds, rounded down, until the retry topic has `count` messages.
+  // Returns the seconds until the retry topic has `count` messages.
   int64_t SecondsUntilRetry(size_t count) {
-    int64_t quarters = 0;
-    for (; quarters < 400 && PullAll(RetryTopic("G")).size() < count; ++quarters) Run(Millis(250));
-    return quarters / 4;
+    const MonoTime began = scheduler_.now();
+    while (PullAll(RetryTopic("G")).size() < count && scheduler_.now() < began + seconds(100)) Run(Millis(1));
+    return std::chrono::round<seconds>(scheduler_.now() - began).count();
   }
   // Sends the message back until it is a dead letter, and returns the seconds before each retry. Java's
   // client sends a limit of 16 if the application has set none.
@@ -91,7 +92,6 @@ class GroupRetriesTest : public DeadLettersTest {
     std::vector<int64_t> delays;
     int64_t log_offset = PullAll("T").at(0).log_offset;
     while (SendBack(log_offset, delay_level, client_limit).code == ResponseCode::kSuccess) {
-      Run(Millis(10));
       if (!Dead().empty()) break;
       delays.push_back(SecondsUntilRetry(delays.size() + 1));
       log_offset = PullAll(RetryTopic("G")).at(delays.size() - 1).log_offset;
