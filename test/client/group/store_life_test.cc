@@ -41,7 +41,7 @@ class StoreLifeTest : public ServedClientTest {
   }
   // The consumers return when the queue has grown past them.
   void RestartIn(const char* directory, int new_messages) {
-    network_.BlackholeAddress(kClientIp);
+    network_.Block(kClientIp, broker::kBrokerIp);
     Crash();
     StartBroker(StoreIn(directory));
     SendMessages(new_messages);
