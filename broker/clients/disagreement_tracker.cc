@@ -49,8 +49,8 @@ std::string FileHeaderFor(std::string_view lines) { return StrCat("OMQFILTERS 1 
 
 DisagreementTracker::DisagreementTracker(Dependencies deps)
     : deps_(std::move(deps)), file_(deps_.env, deps_.disk, deps_.path, [this] { return Render(); }) {
-  const Status read =
-      PersistedFile::Load(deps_.env, deps_.path, [this](std::string_view text) { return Restore(text); });
+  auto restore = [this](std::string_view text) { return Restore(text); };
+  const Status read = PersistedFile::Load(deps_.env, deps_.path, restore);
   if (read.ok()) return;
   deps_.env.log().Warn("cannot read which groups had different filters; waiting for their heartbeats",
                        {{"reason", read.ToString()}});

@@ -25,7 +25,7 @@ namespace orbitmq::broker {
 // Immutable. Threads: any.
 class FilterHold final : public MessageFilter {
  public:
-  // kUnfiltered: the consumer may have replaced `own`, so it also gets the messages that nobody wants.
+  // kUnfiltered: the consumer may have replaced `own`, so it also gets the messages that no member wants.
   enum class Delivery : uint8_t { kFiltered, kUnfiltered };
   // Neither pointer may be null.
   FilterHold(FilterRef own, DisagreementRef members, Delivery delivery);

@@ -103,7 +103,7 @@ TEST_F(FilterHoldTest, Pull_AnotherMemberWantsTheMessage_StopsBeforeIt) {
   BeginRollout();
   SendTags({"a", "c", "a", "c", "b", "a"});
   EXPECT_EQ(PullAs("old"), "aa>4");
-  EXPECT_EQ(PullAs("old", 3), ">4") << "nobody wants c";
+  EXPECT_EQ(PullAs("old", 3), ">4") << "no member wants c";
   EXPECT_EQ(PullAs("old", 4), ">4");
   EXPECT_EQ(PullAs("new"), "aaba>6");
   EXPECT_TRUE(Logged("have different filters"));

@@ -262,7 +262,7 @@ void AddSubscriptionConflict(const RunningInfos& infos, GroupSnapshot& snapshot)
     for (const auto& [topic, subscriber] : subscribers) {
       if (std::ranges::count(info.subscription_set, topic, &SubscriptionData::topic) > 0) continue;
       snapshot.subscription_conflict = StrCat(subscriber, ", but ", Printable(client),
-                                              " does not, so nobody consumes its share of the queues");
+                                              " does not, so its share of the queues stays unread");
       return;
     }
   }
