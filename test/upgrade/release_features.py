@@ -124,6 +124,28 @@ class Groups:
 
 
 @feature
+class GroupStarts:
+    def write(self, cluster):
+        cluster.change("updateSubGroup", "-g", "Early")
+        cluster.change("updateSubGroup", "-g", "Replaying", "-m", "true")
+        return table(cluster, GET_GROUPS, "subscriptionGroupTable")["Early"]["orbitmqStart"]["createdAt"]
+
+    def verify(self, cluster, created_at):
+        groups = table(cluster, GET_GROUPS, "subscriptionGroupTable")
+        has(groups["Early"]["orbitmqStart"], createdAt=created_at)
+        has(groups["Replaying"]["orbitmqStart"], fromMin=True)
+
+
+@feature
+class Namespaces:
+    def write(self, cluster):
+        cluster.create_topic("Invoices", "+grpc.namespace=prod")
+
+    def verify(self, cluster, _):
+        has(table(cluster, GET_TOPICS, "topicConfigTable")["Invoices"], attributes={"grpc.namespace": "prod"})
+
+
+@feature
 class Users:
     def write(self, cluster):
         for topic in ("ShopOpen", "ShopClosed"):
