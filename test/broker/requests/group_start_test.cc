@@ -23,6 +23,10 @@ class GroupStartTest : public PopFixture {
     options.file_reserved_time = 1000;
     return options;
   }
+  void StartAt(int32_t level = proto::kGroupStartFormatLevel) {
+    Start(AtLevel(level));
+    Run(seconds(2));  // A master first looks for other masters.
+  }
   void Store(int count, const std::string& topic = "T") {
     for (int i = 0; i < count; ++i) ASSERT_EQ(SendAt(leader_, {.topic = topic}), ResponseCode::kSuccess);
     Run(milliseconds(200));
@@ -36,7 +40,7 @@ class GroupStartTest : public PopFixture {
   }
   // Two messages of T precede the group G, and three follow it.
   void CreateGroupBetweenMessages(int32_t level = proto::kGroupStartFormatLevel) {
-    Start(AtLevel(level));
+    StartAt(level);
     Store(2);
     Update({.group_name = "G"});
     Store(3);
@@ -67,7 +71,7 @@ class GroupStartTest : public PopFixture {
   }
   void Restart() {
     Crash();
-    Start(AtLevel());
+    StartAt();
   }
   proto::TopicConfig ConfigOf(const std::string& topic) {
     return BodyOf<proto::TopicConfig>(
@@ -123,7 +127,7 @@ TEST_F(GroupStartTest, OperatorsGroup_ApachesPullConsumerAsksForTheEnd_GetsTheSt
 }
 
 TEST_F(GroupStartTest, OperatorsGroup_PopsATrimmedQueue_ReceivesEverythingSinceItsCreation) {
-  Start(AtLevel());
+  StartAt();
   Store(1);
   ASSERT_EQ(caller_->Call(RequestCode::kPurgeTopic, proto::DeleteTopicRequestHeader{.topic = "T"}).code,
             ResponseCode::kSuccess);
@@ -135,7 +139,7 @@ TEST_F(GroupStartTest, OperatorsGroup_PopsATrimmedQueue_ReceivesEverythingSinceI
 }
 
 TEST_F(GroupStartTest, OperatorsGroup_AddsATopicLater_StartsThereLikeANewGroup) {
-  Start(AtLevel());
+  StartAt();
   Update({.group_name = "G"});
   for (const char* topic : {"T", "Second", "Added"}) Store(1, topic);
   ASSERT_EQ(Send({.queue_id = 1}).code, ResponseCode::kSuccess);
@@ -152,7 +156,7 @@ TEST_F(GroupStartTest, OperatorsGroup_AddsATopicLater_StartsThereLikeANewGroup) 
 }
 
 TEST_F(GroupStartTest, GroupOfFirstUse_IsUpdated_GetsNoStart) {
-  Start(AtLevel());
+  StartAt();
   Store(1, "Other");
   (void)Pull({.topic = "Other"});
   Update({.consume_from_min_enable = true, .group_name = "G"});
@@ -188,7 +192,7 @@ class FirstOffsetTest : public GroupStartTest {
  protected:
   // G is new, and is told to choose its start in a queue of two messages.
   void SetUp() override {
-    Start(AtLevel(1));
+    StartAt(1);
     Store(2);
     PassADay();
     ASSERT_EQ(StartOf({.from_last = std::nullopt}), std::nullopt);
@@ -199,7 +203,7 @@ TEST_F(FirstOffsetTest, FirstPull_ThenAPowerLoss_GroupResumesAtItsStart) {
   Store(1);
   ASSERT_EQ(Decode(Pull({.offset = 2})).size(), 1U);
   Crash(sim::SimEnv::Loss::kPower);
-  Start(AtLevel(1));
+  StartAt(1);
   EXPECT_EQ(CommittedOffset("T"), 2);
 }
 
@@ -244,7 +248,7 @@ TEST_F(FirstOffsetTest, RebalanceOverManyQueues_SharesItsWrites) {
 using ReadableQueuesTest = GroupStartTest;
 
 TEST_F(ReadableQueuesTest, MoreWriteQueues_AreReadableAndReadFromTheirStart) {
-  Start(AtLevel(1));
+  StartAt(1);
   SetQueues(2, 2);
   (void)Pull({});
   ASSERT_EQ(CommitOffset("T", 0).code, ResponseCode::kSuccess);
@@ -259,7 +263,7 @@ TEST_F(ReadableQueuesTest, MoreWriteQueues_AreReadableAndReadFromTheirStart) {
 }
 
 TEST_F(ReadableQueuesTest, FileHasUnreadableQueues_TheirMessagesAreDelivered) {
-  Start(AtLevel(1));
+  StartAt(1);
   SetQueues(5, 5);
   (void)Pull({});
   ASSERT_EQ(CommitOffset("T", 0).code, ResponseCode::kSuccess);
@@ -287,7 +291,7 @@ class AddedBrokerTest : public GroupStartTest {
  protected:
   ~AddedBrokerTest() override { KillAdded(); }
   void SetUp() override {
-    Start(AtLevel());
+    StartAt();
     Store(1);
     (void)Pull({});
     ASSERT_EQ(CommitOffset("T", 1).code, ResponseCode::kSuccess);
@@ -305,6 +309,7 @@ class AddedBrokerTest : public GroupStartTest {
     added_ = Broker::Start(*added_env_, options).value();
   }
   void KillAdded() {
+    if (added_ == nullptr) return;
     added_env_->MarkKilled();
     added_.reset();
     added_env_->FinishKill(sim::SimEnv::Loss::kProcess);
@@ -346,7 +351,7 @@ TEST_F(AddedBrokerTest, OtherBrokerHasCrashed_NoGroupCountsAsNewUntilItIsBack) {
   Run(seconds(15));
   PassADay();
   EXPECT_EQ(StartOf({}), 0);
-  Start(AtLevel());
+  StartAt();
   Run(seconds(25));
   ExpectThatOnlyGStartsAtTheFirstMessage();
 }
@@ -356,7 +361,8 @@ TEST_F(AddedBrokerTest, OtherBrokerIsStoppedAndThisOneRestarts_GroupIsFoundLater
   Store(3);
   KillAdded();
   StartAdded();
-  Start(AtLevel());
+  caller_ = NewCaller("client", "10.0.0.2");
+  StartAt();
   Run(seconds(25));
   ExpectThatOnlyGStartsAtTheFirstMessage();
 }
