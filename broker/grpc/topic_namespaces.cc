@@ -151,7 +151,7 @@ Async<Done> AdmitNamespace(ClientSession& session, TopicUse use) {
     if (!allowed.ok()) namespaces.Refresh(use.master, use.topic);  // An operator may be about to change it.
     co_return ToResult(allowed);
   }
-  // A consumer must not go on to pop, because another namespace may create the topic meanwhile.
+  // A consumer must not pop, because another namespace may create the topic meanwhile.
   if (found.ok() && !*found && !use.creates) {
     namespaces.Refresh(use.master, use.topic);
     session.cluster().ReportMissing(use.topic);

@@ -83,6 +83,15 @@ def terminal_gets_plain_tables(fixture):
 
 
 @case
+def topic_status_shows_the_grpc_namespace(fixture):
+    fixture.run("raiseFormatLevel", "--level", 3, "--yes")
+    assert "namespace" not in fixture.run("topicStatus", "-t", "orders").stdout
+    fixture.run("updateTopic", "-t", "orders", "-a", "+grpc.namespace=prod")
+    assert fixture.shown("topicStatus", "-t", "orders")[-1] == "gRPC namespace on broker-a: prod"
+    assert fixture.json("topicStatus", "-t", "orders")["grpcNamespaces"] == {"broker-a": "prod"}
+
+
+@case
 def several_clusters_need_a_name(fixture):
     other = fixture.launch_broker("broker-b", "other", ",brokerClusterName=Other")
     other.await_broker()

@@ -14,7 +14,7 @@ namespace {
 class MessageGroupTest : public PopServiceTest {
  protected:
   void SendInGroup(std::string_view letters, std::string_view message_group) {
-    std::string properties;
+    std::string properties = TagProperty(message_group);
     AppendProperty(properties, property::kShardingKey, message_group);
     for (const char letter : letters)
       ASSERT_EQ(SendAt(leader_, {.body = std::string(1, letter), .properties = properties}),
@@ -100,6 +100,15 @@ TEST_F(MessageGroupTest, LongBacklogOfOneGroup_IsBoundedInMemory_AndArrivesInOrd
     if (popped.size() > 1) StrAppend(others, popped[1].body, " with ", offset);
   }
   EXPECT_EQ(others, "m with 3");
+}
+
+TEST_F(MessageGroupTest, WaitingMessage_GoesOnlyToAMemberWhoseFilterMatches) {
+  StartWith("");
+  JoinWithFilter("T", "m || key");
+  SendInGroup("ab", "key");
+  Ack(Pop({.expression = "m || key"}).at(0));
+  EXPECT_EQ(PopAsText({.expression = "m"}), "");
+  EXPECT_EQ(PopAsText({.expression = "m || key"}), "b0");
 }
 
 TEST_F(MessageGroupTest, Retention_CopiesWaitingMessages_InsteadOfLosingThem) {

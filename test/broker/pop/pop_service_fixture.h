@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "test/broker/pop/pop_fixture.h"
 #include "test/sim/raw_client.h"
 
@@ -74,6 +75,16 @@ class PopServiceTest : public PopFixture {
   }
   static std::string ResultOf(const Pending& pending) {
     return *pending ? FormatDeliveries(DecodePopped(**pending)) : "pending";
+  }
+  // Makes the caller a member of group G with this tag filter.
+  void JoinWithFilter(const std::string& topic, const std::string& expression) {
+    proto::HeartbeatData heartbeat{.client_id = "member"};
+    proto::ConsumerData& consumer = heartbeat.consumer_data_set.emplace_back();
+    consumer.group_name = "G";
+    consumer.subscription_data_set.push_back(
+        BuildSubscription(topic, expression, kExpressionTypeTag).value());
+    ASSERT_EQ(caller_->CallWithoutHeader(RequestCode::kHeartBeat, proto::EncodeBody(heartbeat)).code,
+              ResponseCode::kSuccess);
   }
   void CrashAndStart() {
     Crash();

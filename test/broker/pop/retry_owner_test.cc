@@ -76,6 +76,15 @@ TEST_F(RetryOwnerTest, RetriesOfEarlierReleasesAndApache_Arrive_AndOnlyUnknownOn
   EXPECT_EQ(PullAsText("G_eu_T"), "pulled0");
 }
 
+TEST_F(RetryOwnerTest, MembersDisagreeAboutTheFilter_ForeignRetryIsStillSkipped) {
+  StartWith("");
+  ASSERT_EQ(CreateTopic("eu_T", 1).code, ResponseCode::kSuccess);
+  JoinWithFilter("eu_T", "a || b");
+  StoreRetry("foreign", {{"TAGS", "a"}, {"1ST_POP_TIME", "1"}, {"ORIGIN_GROUP", "G_eu"}});
+  StoreRetry("own", {{"TAGS", "a"}, {"1ST_POP_TIME", "1"}, {"ORIGIN_GROUP", "G"}});
+  EXPECT_EQ(PopAsText({.topic = "eu_T", .expression = "a"}), "own0");
+}
+
 TEST_F(RetryOwnerTest, Ack_OfAClientThatDoesNotKnowTheV2Name_EndsTheRetry) {
   StartWith("a");
   SetRetriesMax("G_T", 16);
