@@ -137,7 +137,7 @@ inline constexpr BugName kBugNames[] = {
     {"unreadable-queues", Bug::kUnreadableQueues, Scenario::kDelivery, 3},
     {"pull-skips-disputed", Bug::kPullSkipsDisputed, Scenario::kDelivery},
     {"pop-skips-disputed", Bug::kPopSkipsDisputed, Scenario::kDelivery, 2},
-    {"overtaken-uncounted", Bug::kOvertakenUncounted, Scenario::kDelivery, 10},
+    {"overtaken-uncounted", Bug::kOvertakenUncounted, Scenario::kDelivery, 40},
     {"check-rollback-is-final", Bug::kCheckRollbackIsFinal, Scenario::kDelivery, 7},
     // Repeats of bugs above, to validate the checkers of the features scenario.
     {"features-ignore-recall", Bug::kIgnoreRecall, Scenario::kFeatures},

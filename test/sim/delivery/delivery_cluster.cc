@@ -72,6 +72,7 @@ void DeliveryCluster::EndEpisode() {
 }
 
 void DeliveryCluster::Note(std::string_view what) {
+  if (base_.failed()) return;  // The rest of the episode did not happen.
   if (!what.empty()) StrAppend(notes_, notes_.ends_with(':') ? " " : ", ", what);
   base_.world().log.Add(
       StrCat(base_.now().time_since_epoch().count() / 1000, "us EPISODE ", episode_, " ", what));

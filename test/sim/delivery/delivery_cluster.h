@@ -62,7 +62,7 @@ class DeliveryCluster final {
   void Send(int count, Duration span, int batch_size = 1);
   // Sends while ordinary faults hit the servers, the producer and the members of clustering groups.
   void SendUnderFaults();
-  // Kills the brokers, restarts them at once, and waits until their replica groups work again.
+  // Kills the brokers, restarts them immediately, and waits until their replica groups work again.
   void Crash(const std::vector<BrokerNode*>& brokers, SimEnv::Loss loss);
   // Makes the producer see the current route.
   void RestartProducer();
