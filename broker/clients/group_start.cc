@@ -46,9 +46,7 @@ StartRule GroupStarts::RuleFor(const OffsetKey& key) const {
   if (BugInjected(Bug::kIgnoreGroupStart)) return {};
   if (offsets.MayHaveUnknownGroups(key) || topics.HasUnknownConsumers(key.topic, key.queue_id))
     return {.from_first = true};
-  const GroupRef group = groups.Find(key.group);
-  if (group == nullptr || !group->orbitmq_start) return {};
-  const proto::GroupStart& start = *group->orbitmq_start;
+  const proto::GroupStart start = groups.StartOf(key.group).value_or(proto::GroupStart{});
   if (start.from_min) return {.from_first = true};
   if (!start.created_at || !(IsChoosingTopics(start, clock.Wall()) || HasInitialTopic(start, key.topic)))
     return {};

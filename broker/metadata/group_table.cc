@@ -42,6 +42,13 @@ uint64_t BytesOfForbidden(std::string_view group, std::string_view topic) {
   return group.size() + topic.size() + 4 * kBytesPerJsonValue;
 }
 
+void MergeStart(const proto::GroupStart& offered, std::optional<proto::GroupStart>& own) {
+  if (own && (own->first_read_at || !offered.created_at || offered.created_at >= own->created_at)) return;
+  const bool from_min = offered.from_min || (own && own->from_min);
+  own = offered;
+  own->from_min = from_min;
+}
+
 }  // namespace
 
 GroupTable::GroupTable(Dependencies deps)
@@ -190,6 +197,7 @@ Result<GroupRef> GroupTable::FindOrCreate(std::string_view group, Holder creator
     proto::SubscriptionGroupConfig config;
     config.group_name = group;
     if (Status capacity = CheckCapacity(FileBytesOf(config), 0); !capacity.ok()) return capacity;
+    TakeAdoptedStart(config);
     created = Insert(std::move(config));
   }
   deps_.env.log().Info("consumer group created on first use", {{"group", group}});
@@ -210,6 +218,7 @@ Status GroupTable::Update(proto::SubscriptionGroupConfig config, Holder creator)
     if (!exists && !version_.follower()) {
       if (Status admitted = deps_.limit.AdmitCreation(creator, std::ssize(groups_)); !admitted.ok())
         return admitted;
+      TakeAdoptedStart(config);
     }
     if (Status capacity = CheckCapacity(FileBytesOf(config), exists ? FileBytesOf(*found->second) : 0);
         !capacity.ok())
@@ -234,6 +243,29 @@ void GroupTable::ChangeStart(std::string_view group,
     Insert(std::move(config));
   }
   Save({});
+}
+
+void GroupTable::AdoptStart(const std::string& group, const proto::GroupStart& offered) {
+  {
+    MutexLock lock(mutex_);
+    if (!groups_.contains(group)) {
+      adopted_starts_.insert_or_assign(group, offered);
+      return;
+    }
+  }
+  ChangeStart(group, [&offered](std::optional<proto::GroupStart>& own) { MergeStart(offered, own); });
+}
+
+void GroupTable::TakeAdoptedStart(proto::SubscriptionGroupConfig& created) {
+  if (const auto adopted = adopted_starts_.extract(created.group_name))
+    MergeStart(adopted.mapped(), created.orbitmq_start);
+}
+
+std::optional<proto::GroupStart> GroupTable::StartOf(std::string_view group) const {
+  MutexLock lock(mutex_);
+  if (const auto found = groups_.find(group); found != groups_.end()) return found->second->orbitmq_start;
+  const auto adopted = adopted_starts_.find(group);
+  return adopted == adopted_starts_.end() ? std::nullopt : std::optional(adopted->second);
 }
 
 std::vector<CopyStep> GroupTable::CopyFrom(const CopySource& source) {
@@ -313,6 +345,7 @@ bool GroupTable::Delete(std::string_view group) {
     MutexLock lock(mutex_);
     const auto found = groups_.find(group);
     existed = found != groups_.end();
+    adopted_starts_.erase(std::string(group));
     // A replica may still have the group if an earlier master failed while deleting it.
     if (!existed && !had_modes && !version_.logs_changes()) return false;
     if (existed) {

@@ -48,6 +48,10 @@ class GroupTable final : public ReplicatedTable {
   // if the file is full.
   void ChangeStart(std::string_view group,
                    const std::function<void(std::optional<proto::GroupStart>&)>& change);
+  // Takes the start that the group has at another replica group, unless its own is older or in use. If the
+  // group does not exist here, the start is kept in memory until it is created.
+  void AdoptStart(const std::string& group, const proto::GroupStart& offered);
+  std::optional<proto::GroupStart> StartOf(std::string_view group) const;
 
   // Whether the group may read the topic (request 353).
   Status SetReadable(std::string_view group, std::string_view topic, bool readable);
@@ -75,6 +79,7 @@ class GroupTable final : public ReplicatedTable {
 
  private:
   Status Read(std::string_view text);
+  void TakeAdoptedStart(proto::SubscriptionGroupConfig& created) ORBITMQ_REQUIRES(mutex_);
   GroupRef Insert(proto::SubscriptionGroupConfig config) ORBITMQ_REQUIRES(mutex_);
   // Like Insert, but does not count as a change.
   GroupRef Store(proto::SubscriptionGroupConfig config) ORBITMQ_REQUIRES(mutex_);
@@ -98,7 +103,8 @@ class GroupTable final : public ReplicatedTable {
   mutable Mutex mutex_;
   NameMap<GroupRef> groups_ ORBITMQ_GUARDED_BY(mutex_);
   std::map<std::string, std::map<std::string, int32_t>> forbidden_ ORBITMQ_GUARDED_BY(mutex_);
-  uint64_t estimated_bytes_ ORBITMQ_GUARDED_BY(mutex_) = 0;  // Sum over all entries.
+  uint64_t estimated_bytes_ ORBITMQ_GUARDED_BY(mutex_) = 0;               // Sum over all entries.
+  NameMap<proto::GroupStart> adopted_starts_ ORBITMQ_GUARDED_BY(mutex_);  // Of groups that are missing.
   RequestModes modes_;
   PersistedFile file_;
 };

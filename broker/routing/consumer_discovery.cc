@@ -186,24 +186,12 @@ Async<Done> ConsumerDiscovery::AdoptStarts(Neighbours neighbours) {
     }
     (void)co_await RunOn(deps_.worker, [&] {
       for (const auto& [name, group] : table->subscription_group_table) {
-        if (group.orbitmq_start && deps_.is_master()) AdoptStart(name, *group.orbitmq_start);
+        if (group.orbitmq_start && deps_.is_master()) deps_.groups.AdoptStart(name, *group.orbitmq_start);
       }
       return Status();
     });
   }
   co_return ToResult(failure);
-}
-
-void ConsumerDiscovery::AdoptStart(const std::string& group, const proto::GroupStart& offered) {
-  // Creates the group only where its first use would.
-  if (!offered.first_read_at || offered.from_min) (void)deps_.groups.FindOrCreate(group, kPrivileged);
-  deps_.groups.ChangeStart(group, [&offered](std::optional<proto::GroupStart>& own) {
-    if (!own || (!own->first_read_at && offered.created_at && offered.created_at < own->created_at)) {
-      const bool from_min = own && own->from_min;
-      own = offered;
-      own->from_min |= from_min;
-    }
-  });
 }
 
 }  // namespace orbitmq::broker

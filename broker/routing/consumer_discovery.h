@@ -56,7 +56,6 @@ class ConsumerDiscovery final {
   Async<Done> RunRound(std::set<std::string> created);
   Async<Neighbours> FindNeighbours();
   Async<Done> AdoptStarts(Neighbours neighbours);
-  void AdoptStart(const std::string& group, const proto::GroupStart& offered);
   std::vector<std::string> YoungTopics() const;
   // Returns false if an offset was rejected.
   bool CommitStarts(const std::string& topic, std::set<std::string> groups, QueueId first_queue);

@@ -342,6 +342,12 @@ TEST_F(AddedBrokerTest, OperatorsGroupIsOlderThanTheBroker_ReceivesItsMessages) 
   Store(3, "Fresh");
   PassADay();
   EXPECT_EQ(StartOf({.group = "Unused", .topic = "Fresh"}), 0);
+  proto::Command list;
+  list.code = RequestCode::kGetAllSubscriptiongroupConfig;
+  EXPECT_FALSE(BodyOf<proto::SubscriptionGroupWrapper>(CallLeader(std::move(list)))
+                   .subscription_group_table.contains("Unused"));
+  (void)CallLeader(PullRequest({.group = "Unused"}));  // Creates the group, but T does not exist here.
+  EXPECT_EQ(StartOf({.group = "Unused", .topic = "Fresh"}), 0);
 }
 
 TEST_F(AddedBrokerTest, OtherBrokerHasCrashed_NoGroupCountsAsNewUntilItIsBack) {
