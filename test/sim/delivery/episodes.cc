@@ -134,6 +134,9 @@ void StartConsumersLate(DeliveryCluster& cluster) {
   PutTopicEverywhere(cluster);
   cluster.Send(12, seconds(1));
   if (!group_first) cluster.CreateGroup(group);
+  cluster.Send(12, seconds(1));
+  // The manual makes no promise if a clock is set back to before the creation.
+  cluster.base().AdvanceAllClocks(std::chrono::minutes(1));
   cluster.SendUnderFaults();
   PassOneDay(cluster);
   cluster.Note(StrCat("waiting ", cluster.UnfinishedCount(group)));
