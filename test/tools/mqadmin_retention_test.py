@@ -109,5 +109,26 @@ def shrinking_a_topic_without_a_group_keeps_its_messages(fixture):
     assert "no group has read their messages yet" in shrunk, shrunk
 
 
+@case
+def consume_and_why_report_purged_messages(fixture):
+    topic = fixture.topic("purged")
+
+    def send(body):
+        fixture.run("sendMessage", "-t", topic, "-p", body, "-b", "broker-a", "-i", 0)
+
+    def consume():
+        return fixture.run("consume", "-t", topic, "-g", "late", "-e")
+
+    send("read")
+    fixture.until(lambda: consume().stdout == "read\n")
+    send("lost")
+    send("lost")
+    fixture.run("purgeTopic", "-c", CLUSTER, "-t", topic, "--yes")
+    output = consume()
+    assert "queue 0: skipping 2 deleted messages from offset 1" in output.stderr and not output.stdout, output
+    assert "skipping" not in consume().stderr
+    assert "2 messages were deleted unread" in fixture.call("why", "late").stdout
+
+
 if __name__ == "__main__":
     sys.exit(main())

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The count of messages that were gone before a group had read them, and the gaps that responses list.
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -104,6 +105,23 @@ TEST_F(DeletedUnreadTest, GapFromBeforeARestart_IsCountedWhenTheGroupSkipsIt) {
   EXPECT_EQ(CountOf(), 0);
   Pull({.offset = 1});
   EXPECT_EQ(CountOf(), 2);
+}
+
+TEST_F(DeletedUnreadTest, PromotedSlave_CountsWhatTheGroupSkipsThere) {
+  StartWith("abc", Master());
+  StartSlaveWithFile("");
+  StartGroupAt(1);
+  Run(seconds(30));
+  PurgeT();
+  Run(seconds(30));
+  SwitchToSlave();
+  Run(seconds(30));
+  proto::GetConsumeStatsRequestHeader header;
+  header.consumer_group = "G";
+  const Command stats = proto::MakeRequest(RequestCode::kGetConsumeStats, header);
+  EXPECT_EQ(BodyOf<proto::ConsumeStats>(caller_->CallAt(kSlave, stats)).deleted_unread, std::nullopt);
+  EXPECT_EQ(GapsOf(caller_->CallAt(kSlave, PullRequest({.offset = 1}))), "0 1 2 T\n");
+  EXPECT_EQ(BodyOf<proto::ConsumeStats>(caller_->CallAt(kSlave, stats)).deleted_unread, 2);
 }
 
 TEST_F(DeletedUnreadTest, GroupsThatWantedNothingDeleted_CountNothing) {

@@ -127,6 +127,24 @@ TEST_F(UnreadHoldTest, DiskIsShort_DropsTheOldestAndReportsThem_AndSendsContinue
   EXPECT_TRUE(Logged("to free space before a group had read them group=G topic=%DLQ%G messages=1"));
 }
 
+TEST_F(UnreadHoldTest, DeadLetters_AreReportedAtASizeLimitButNotAfterAPurge) {
+  BrokerOptions options = Defaults();
+  options.retention_bytes = 256 * 1024;
+  StartWithBacklog(options);
+  const int64_t failed = PullAll("T").at(0).log_offset;
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(SendBack(failed, -1).code, ResponseCode::kSuccess);
+  Run(seconds(25));
+  proto::DeleteTopicRequestHeader purge;
+  purge.topic = "%DLQ%G";
+  ASSERT_EQ(caller_->Call(RequestCode::kPurgeTopic, purge).code, ResponseCode::kSuccess);
+  Run(seconds(25));
+  EXPECT_FALSE(Logged("topic=%DLQ%G messages="));
+  ASSERT_EQ(SendBack(failed, -1).code, ResponseCode::kSuccess);
+  FillSegments(5);
+  Run(seconds(45));
+  EXPECT_TRUE(Logged("before a group had read them group=G topic=%DLQ%G messages=1"));
+}
+
 TEST_F(UnreadHoldTest, DiskIsSlightlyShort_DropsNoMoreThanItMust) {
   BrokerOptions options = Defaults();
   options.written.emplace("diskRatioBaseBytes");

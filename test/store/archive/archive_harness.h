@@ -163,6 +163,9 @@ class ArchiveTest : public StoreTest {
         if (runs.empty() || runs.back().second + 1 != number) runs.emplace_back(number, number);
         runs.back().second = number;
       }
+      int64_t accounted = slice.message_count;
+      for (const OffsetRange& gap : GapsOf(slice, at)) accounted += gap.max - gap.min;
+      EXPECT_EQ(accounted, slice.next_begin - at) << "a read skips unreported messages from " << at.value;
       stuck = slice.next_begin <= at;
       at = slice.next_begin;
     }
