@@ -123,6 +123,8 @@ TEST_F(StoreLifeTest, PausedConsumer_NeitherCommitsNorResumesAtItsOldOffset) {
   Run(seconds(120));
   EXPECT_EQ(CommittedOffset("T", 0, "readers"), 0);
   ASSERT_TRUE(consumer.Resume({queue_}).ok());
+  Run(seconds(1));
+  EXPECT_EQ(consumer.Poll({}, 100).value().moved, std::vector{queue_});
   EXPECT_EQ(Polled(consumer), Between(0, 20));
 }
 
