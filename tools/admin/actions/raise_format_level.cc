@@ -38,7 +38,7 @@ void FindOutdatedBrokers(Cluster& cluster, ClusterSnapshot& snapshot) {
 std::string WhyLevelIsImpossible(const ServerVersion& server, int32_t level) {
   if (std::string problem = VersionProblemOf(server); !problem.empty()) return problem;
   const proto::ServerVersionHeader& version = server.reported;
-  // A higher level includes the lower ones, but only somebody who wants to go back asks for the first.
+  // A higher level includes the lower ones, but asking for the first is an attempt to go back.
   if (level == kBaseFormatLevel && version.format_level > level)
     return StrCat("level ", version.format_level, " cannot be lowered");
   if (version.format_level_max >= level) return {};
