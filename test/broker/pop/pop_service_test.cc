@@ -66,7 +66,7 @@ TEST_F(PopServiceTest, Pop_RetryTopicV1Disabled_GetsNoRetriesOfAnotherGroup) {
       .offset = PullAll("Other").at(0).log_offset, .group = "G_T", .delay_level = 1};
   ASSERT_EQ(caller_->Call(RequestCode::kConsumerSendMsgBack, send_back).code, ResponseCode::kSuccess);
   Run(seconds(2));
-  ASSERT_EQ(PullAll("%RETRY%G_T").size(), 1u);
+  ASSERT_EQ(Decode(Pull({.group = "G_T", .topic = "%RETRY%G_T"})).size(), 1u);
   EXPECT_EQ(PopAsText({.invisible = seconds(1)}), "a0");
   Run(seconds(2));
   EXPECT_EQ(PopAsText(), "a1");
