@@ -7,6 +7,7 @@
 
 #include "broker/clients/disagreement_tracker.h"
 #include "common/base/strings.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/headers/pop.h"
 #include "remoting/stubs/stub_call.h"
@@ -17,13 +18,8 @@ namespace {
 
 class FilterHoldTest : public PopFixture {
  protected:
-  static BrokerOptions AtLevel3() {
-    BrokerOptions options = Options();
-    options.initial_format_level = kDisagreementsFormatLevel;
-    return options;
-  }
-  void StartWithTopic(BrokerOptions options = Options()) {
-    Start(std::move(options));
+  void StartWithTopic() {
+    Start();
     ASSERT_EQ(CreateTopic("T", 1).code, ResponseCode::kSuccess);
   }
   Caller& Member(const std::string& id) {
@@ -241,11 +237,13 @@ TEST_F(FilterHoldTest, Member_ReconnectsWithAnotherFilter_ItsOldOneDoesNotCount)
 }
 
 TEST_F(FilterHoldTest, Broker_Crashes_HoldsUntilTheMembersAreBack) {
-  StartWithTopic(AtLevel3());
+  StartWithTopic();
+  const proto::RaiseFormatLevelRequestHeader raise{kDisagreementsFormatLevel};
+  ASSERT_EQ(caller_->Call(RequestCode::kRaiseFormatLevel, raise).code, 0);
   BeginRollout();
   SendTags({"b", "a"});
   Crash();
-  Start(AtLevel3());
+  Start();
   proto::Command java = PullRequest({.with_subscription = false, .language = proto::Language::kJava});
   EXPECT_EQ(Outcome(Member("old").Call(std::move(java))), "rejected");
   Join("old", "a");
@@ -254,7 +252,7 @@ TEST_F(FilterHoldTest, Broker_Crashes_HoldsUntilTheMembersAreBack) {
   EXPECT_EQ(PullAs("old"), "a>2");
   Run(seconds(1));
   Stop();
-  Start(AtLevel3());
+  Start();
   EXPECT_EQ(RuntimeValue("filterHolds"), "0");
 }
 
