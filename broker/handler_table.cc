@@ -388,7 +388,7 @@ Handlers::Handlers(const Dependencies& p)
                    p.durable_state == nullptr ? nullptr : &p.durable_state->topic_commands,
                    p.durable_state == nullptr ? nullptr : &p.durable_state->ack_gate}),
       group_admin({p.env, p.topics, p.groups, p.offsets, p.clients, p.stats, topic_admin,
-                   p.replica.deps.format_level}),
+                   p.replica.deps.format_level, p.store}),
       consumer_discovery(
           {p.env, p.replica.deps.worker, p.replica.deps.format_level, p.topics, p.groups, p.offsets, p.store,
            ClusterOf(p),

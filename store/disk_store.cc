@@ -305,6 +305,11 @@ Result<QueueOffset> DiskStore::FirstOffsetFrom(const QueueKey& queue, LogOffset 
   return found == nullptr ? QueueOffset{0} : UnitChecker(*found).FirstConfirmedFrom(position);
 }
 
+OffsetRange DiskStore::DeletedFrom(const QueueKey& queue, LogOffset position) {
+  const auto found = queues_.Find(queue.topic, queue.queue_id);
+  return found == nullptr ? OffsetRange{} : UnitChecker(*found).HiddenFrom(position, commit_log_.min());
+}
+
 std::optional<WallTime> DiskStore::StoreTimeAt(const QueueKey& queue, QueueOffset offset) {
   return tiers_.StoreTimeAt(queue, offset);
 }

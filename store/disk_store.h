@@ -41,6 +41,7 @@ class DiskStore final : public MessageStore {
   Result<QueryReply> Query(const QueryRequest& request) override { return reader_.Query(request); }
   QueueOffset OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) override;
   Result<QueueOffset> FirstOffsetFrom(const QueueKey& queue, LogOffset position) override;
+  OffsetRange DeletedFrom(const QueueKey& queue, LogOffset position) override;
   std::optional<WallTime> StoreTimeAt(const QueueKey& queue, QueueOffset offset) override;
   std::optional<WallTime> EarliestStoreTime() override { return reader_.EarliestStoreTime(); }
   Watermarks watermarks() const override;

@@ -46,7 +46,8 @@ void GroupAdmin::ReplyWhenDurable(net::ServerRequest request) {
 std::optional<proto::GroupStart> GroupAdmin::StartOf(const proto::SubscriptionGroupConfig& config,
                                                      const GroupRef& before) const {
   if (deps_.format_level.active() >= proto::kGroupStartFormatLevel)
-    return StartAfterUpdate(before, config.orbitmq_start, deps_.env.clock().Wall());
+    return StartAfterUpdate(before, config.orbitmq_start, deps_.env.clock().Wall(),
+                            deps_.store.watermarks().appended);
   // Scripts pass this option to brokers of every level, so it is not rejected.
   if (config.orbitmq_start && config.orbitmq_start->from_min) {
     deps_.env.log().Warn(

@@ -27,6 +27,7 @@ class GroupAdmin final {
     BrokerStats& stats;
     TopicAdmin& topic_admin;
     const FormatLevel& format_level;
+    const store::MessageStore& store;
   };
   explicit GroupAdmin(Dependencies deps) : deps_(deps) {}
 

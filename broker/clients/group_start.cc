@@ -31,11 +31,21 @@ bool ReplaysAnyHistory(std::string_view topic) {
   return IsRetryTopic(topic) || IsDlqTopic(topic) || IsLightQueue(topic);
 }
 
+store::OffsetRange DeletedBeforeFirstRead(store::MessageStore& store, const QueueKey& queue,
+                                          const StartRule& rule) {
+  // The range includes tiered storage, which may have what the local log has lost.
+  const QueueOffset first = store.Range(queue).value_or(store::OffsetRange{}).min;
+  if (!rule.since || first.value == 0) return {};
+  if (const auto oldest = store.StoreTimeAt(queue, first); oldest && *oldest < *rule.since) return {};
+  return {store.DeletedFrom(queue, rule.log_since).min, first};
+}
+
 std::optional<proto::GroupStart> StartAfterUpdate(const GroupRef& before,
                                                   const std::optional<proto::GroupStart>& requested,
-                                                  WallTime now) {
+                                                  WallTime now, LogOffset log_end) {
   std::optional<proto::GroupStart> start =
-      before != nullptr ? before->orbitmq_start : proto::GroupStart{.created_at = ToEpochMillis(now)};
+      before != nullptr ? before->orbitmq_start
+                        : proto::GroupStart{.created_at = ToEpochMillis(now), .log_end = log_end.value};
   if (!requested || (!start && !requested->from_min)) return start;
   if (!start) start.emplace();
   start->from_min = requested->from_min;
@@ -50,7 +60,7 @@ StartRule GroupStarts::RuleFor(const OffsetKey& key) const {
   if (start.from_min) return {.from_first = true};
   if (!start.created_at || !(IsChoosingTopics(start, clock.Wall()) || HasInitialTopic(start, key.topic)))
     return {};
-  return {.since = FromEpochMillis(*start.created_at)};
+  return {.since = FromEpochMillis(*start.created_at), .log_since = {start.log_end.value_or(0)}};
 }
 
 void GroupStarts::RecordFirstRead(const OffsetKey& key) const {

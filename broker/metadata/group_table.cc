@@ -45,8 +45,10 @@ uint64_t BytesOfForbidden(std::string_view group, std::string_view topic) {
 void MergeStart(const proto::GroupStart& offered, std::optional<proto::GroupStart>& own) {
   if (own && (own->first_read_at || !offered.created_at || offered.created_at >= own->created_at)) return;
   const bool from_min = offered.from_min || (own && own->from_min);
+  const std::optional<int64_t> log_end = own ? own->log_end : std::nullopt;
   own = offered;
   own->from_min = from_min;
+  own->log_end = log_end;  // The offered one refers to another log.
 }
 
 }  // namespace

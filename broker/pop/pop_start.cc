@@ -38,6 +38,9 @@ Result<int64_t> ChoosePopStart(const PopContext& context, const OffsetKey& key, 
   const StartRule rule = starts.RuleFor(key);
   starts.RecordFirstRead(key);
   const QueueKey queue{std::string(key.topic), key.queue_id};
+  broker.offsets.gaps().CountPopped({std::string(key.group), queue},
+                                    DeletedBeforeFirstRead(context.store, queue, rule),
+                                    GapLedger::Cause::kRetention);
   // A new group does not replay the archive unless it asks to.
   const int64_t local_min = context.store.archive().TiersOf(queue).local_min.value;
   // Apache's rule: "last" starts at the last message, or at offset 0 if retention has deleted nothing yet.

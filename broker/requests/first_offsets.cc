@@ -57,6 +57,8 @@ std::optional<FirstOffsets::Start> FirstOffsets::Withdraw(const OffsetKey& key) 
 void FirstOffsets::Complete(const OffsetKey& key, const Start& start, int64_t used, Holder creator,
                             Task then) {
   deps_.starts.RecordFirstRead(key);
+  deps_.offsets.gaps().Count({std::string(key.group), {std::string(key.topic), key.queue_id}}, start.deleted,
+                             GapLedger::Cause::kRetention);
   if (!deps_.offsets.Query(key)) {
     if (!start.committed_by_pull) return then();
     // A consumer that was already pulling may not have processed what it has pulled.

@@ -40,6 +40,7 @@ class FirstOffsets final {
     // If the consumer then asks for the end of the queue, it is told this offset.
     std::optional<int64_t> instead_of_end{};
     bool committed_by_pull = true;
+    store::OffsetRange deleted{};  // See DeletedBeforeFirstRead.
   };
   void Announce(const OffsetKey& key, const Start& start);
   // Returns, only once, the Start::instead_of_end of this connection.

@@ -87,6 +87,7 @@ void OffsetHandler::ChooseStart(PendingQuery query) {
         if (untrimmed && !HasOldHistory(deps_.store, queue, deps_.clock.Wall()))
           return ReplyWithStart(std::move(query), first);
         if (!rule.since) return ReplyWithStart(std::move(query), {});
+        query.deleted = DeletedBeforeFirstRead(deps_.store, queue, rule);
         ChooseStartSince(std::move(query), *rule.since);
       });
 }
@@ -124,6 +125,7 @@ void OffsetHandler::ReplyWithStart(PendingQuery query, FirstOffsets::Start start
   if (const auto committed = deps_.offsets.Query(key))
     return ReplyWithOffset(std::move(query.request), key, *committed, std::move(query.response));
   start.connection = query.request.peer()->id();
+  start.deleted = query.deleted;
   // The SDK's other start positions are either the same after a restart, or committed by the SDK.
   start.committed_by_pull = query.header.orbitmq_from_last.value_or(true);
   if (AsksWhereToStart(query.header)) first_offsets_.Announce(key, start);

@@ -57,6 +57,7 @@ class OffsetHandler final {
     net::ServerRequest request;
     QueryHeader header;
     net::Response response{};
+    store::OffsetRange deleted{};  // See DeletedBeforeFirstRead.
 
     OffsetKey key() const { return {header.consumer_group, header.topic, header.queue_id}; }
   };

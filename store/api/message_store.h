@@ -367,6 +367,9 @@ class MessageStore : public LogAppender, public QueueReader {
   // The first local offset of the queue whose record is at or above `position`, or its end. kIoError if the
   // queue cannot be read.
   virtual Result<QueueOffset> FirstOffsetFrom(const QueueKey& queue, LogOffset position) = 0;
+  // The queue's messages that were stored at or above `position`, and are no longer in the local log. It may
+  // include earlier ones whose consume queue file is gone too. Blocks.
+  virtual OffsetRange DeletedFrom(const QueueKey& queue, LogOffset position) = 0;
   // Store time of the record at a queue offset; nullopt when there is none. An estimate if the record is only
   // archived.
   virtual std::optional<WallTime> StoreTimeAt(const QueueKey& queue, QueueOffset offset) = 0;

@@ -79,6 +79,24 @@ Result<QueueOffset> UnitChecker::FirstConfirmedFrom(LogOffset position) const {
   return first;
 }
 
+OffsetRange UnitChecker::HiddenFrom(LogOffset position, LogOffset log_min) const {
+  const QueueOffset end = queue_.range().min;
+  QueueOffset begin = end;
+  bool follows_missing_unit = false;
+  for (int64_t low = 0, high = queue_.unit_range().min.value; low < high;) {
+    const int64_t middle = low + (high - low) / 2;
+    const std::optional<BatchUnit> unit = queue_.UnitAt(middle);
+    if (unit && unit->unit.log_offset >= position) {
+      begin = unit->first;
+      high = middle;
+    } else {
+      follows_missing_unit = !unit;
+      low = middle + 1;
+    }
+  }
+  return {follows_missing_unit && log_min > position ? QueueOffset{0} : begin, end};
+}
+
 QueueOffset UnitChecker::FirstAtOrAfter(LogOffset at, OffsetRange range) const {
   auto [low, high] = range;
   while (low < high) {

@@ -23,6 +23,9 @@ class UnitChecker final {
   bool IsBelow(QueueOffset at, LogOffset position) const;
   // Like ConsumeQueue::FirstOffsetFrom for the entire queue, but the result follows any unit in doubt.
   Result<QueueOffset> FirstConfirmedFrom(LogOffset position) const;
+  // The offsets below the queue's minimum whose records started at or above `position`. A unit that is gone
+  // counts if the log, which begins at `log_min`, has been deleted beyond `position`.
+  OffsetRange HiddenFrom(LogOffset position, LogOffset log_min) const;
 
   // --- by unit number
   // The first unit whose record may be at or above `log_min`. nullopt after a read error.

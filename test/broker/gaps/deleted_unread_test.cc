@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "remoting/protocol/bodies/cluster/stats_bodies.h"
@@ -67,6 +68,30 @@ TEST_F(DeletedUnreadTest, RunningGroup_CommitsPastTheGapImmediately_IsCountedOnc
   Run(seconds(30));
   EXPECT_EQ(CountOf(), 4);
   EXPECT_TRUE(Logged("before a group had read them group=G topic=T messages=4"));
+}
+
+TEST_F(DeletedUnreadTest, OperatorsGroup_MessagesExpireBeforeItsFirstRead_CountsThoseSinceItsCreation) {
+  BrokerOptions options = Options();
+  options.initial_format_level = proto::kGroupStartFormatLevel;
+  StartWith("ab", options);
+  Run(seconds(1));
+  for (const char* group : {"puller", "G"}) {
+    const proto::SubscriptionGroupConfig config{.group_name = group};
+    Command request;
+    request.code = RequestCode::kUpdateAndCreateSubscriptiongroup;
+    request.body.emplace_back(proto::EncodeBody(config));
+    ASSERT_EQ(CallLeader(std::move(request)).code, ResponseCode::kSuccess);
+  }
+  SendLetters("cde");
+  ExpireLog();
+  SendLetters("f");
+
+  const proto::QueryConsumerOffsetRequestHeader query{.consumer_group = "puller", .topic = "T"};
+  ASSERT_EQ(caller_->Call(RequestCode::kQueryConsumerOffset, query).code, ResponseCode::kSuccess);
+  EXPECT_EQ(Decode(Pull({.group = "puller", .offset = 5})).size(), 1u);
+  EXPECT_EQ(CountOf("puller"), 3);
+  EXPECT_EQ(PopAsText(), "f0");
+  EXPECT_EQ(CountOf(), 3);
 }
 
 TEST_F(DeletedUnreadTest, CommitOrReset_PastAGapWithoutAPull_IsCounted) {

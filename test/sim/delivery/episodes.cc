@@ -272,12 +272,6 @@ void OvertakeConsumer(DeliveryCluster& cluster) {
   slow.work = {};
   base.RunFor(base.time().Between(1000, 5000));
   disk.OccupyPercent(0);
-  // Until now, such a group has had no subscription that could cover the deleted messages.
-  if (!has_run) {
-    const int64_t oldest = base.QueueStart(*broker.master, {cluster.topic(), 0});
-    cluster.SpecOf(stopped).start += static_cast<uint32_t>(cluster.CountAcked(
-        cluster.SpecOf(stopped).start, [&](const SentMessage& sent) { return sent.queue_offset < oldest; }));
-  }
   cluster.AddMember(stopped);
   cluster.Send(10, seconds(1));
   cluster.AwaitDelivery();

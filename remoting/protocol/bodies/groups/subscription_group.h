@@ -65,11 +65,12 @@ inline constexpr int32_t kGroupStartFormatLevel = 3;
 // Format: docs/internals/store-format/config-files.md "Group start".
 struct GroupStart {
   std::optional<int64_t> created_at{};
+  std::optional<int64_t> log_end{};  // Of this replica group, when the operator created the group here.
   std::optional<int64_t> first_read_at{};
   bool from_min = false;
   std::vector<std::string> topics{};  // Those that the group read first.
-  ORBITMQ_FIELDS(GroupStart, ORBITMQ_OPTIONAL(created_at), ORBITMQ_OPTIONAL(first_read_at),
-                 ORBITMQ_OPTIONAL(from_min), ORBITMQ_OPTIONAL(topics))
+  ORBITMQ_FIELDS(GroupStart, ORBITMQ_OPTIONAL(created_at), ORBITMQ_OPTIONAL(log_end),
+                 ORBITMQ_OPTIONAL(first_read_at), ORBITMQ_OPTIONAL(from_min), ORBITMQ_OPTIONAL(topics))
 };
 
 // The body of UPDATE_AND_CREATE_SUBSCRIPTIONGROUP (200) and the response to GET_SUBSCRIPTIONGROUP_CONFIG
