@@ -15,6 +15,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/groups/queue_claims.h"
 #include "remoting/protocol/bodies/topics/batch_topics.h"
+#include "remoting/protocol/headers/lag_query.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/archive.h"
 
@@ -274,6 +275,8 @@ void OffsetHandler::GetMaxOffset(net::ServerRequest request) {
   if (!header) return;
   const QueueKey queue{header->topic, header->queue_id};
   const int64_t end = deps_.store.Range(queue).value_or(store::OffsetRange{}).max.value;
+  if (request.command().Ext(proto::kLagQueryField))
+    return ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = end});
   const auto start = first_offsets_.TakeSubstituteForEnd(queue, request.peer()->id());
   deps_.offsets.fences().RecordGiven(queue, request.peer()->id(), end);
   ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = start.value_or(end)});

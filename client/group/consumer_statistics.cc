@@ -5,6 +5,9 @@
 #include <memory>
 #include <utility>
 
+#include "remoting/protocol/headers/lag_query.h"
+#include "remoting/stubs/stub_call.h"
+
 namespace orbitmq::client {
 namespace {
 
@@ -45,12 +48,16 @@ void CollectStatistics(GroupMember& member, GroupConsumer& consumer, Completion<
     statistics.queues[index].buffered_messages = queue->window().count();
     const auto broker = instance.routes().FindReplica(name.broker_name, kMasterId);
     if (!broker) continue;
-    instance.broker().GetMaxOffset(broker->endpoint, name.topic, name.queue_id,
-                                   instance.options().request_timeout,
-                                   [progress, index](const Result<int64_t>& end) {
-                                     QueueStatistics& entry = progress->statistics.queues[index];
-                                     if (end.ok()) entry.lag = std::max(*end, *entry.offset) - *entry.offset;
-                                   });
+    proto::Command request =
+        proto::MakeRequest(proto::RequestCode::kGetMaxOffset,
+                           proto::GetMaxOffsetRequestHeader{.topic = name.topic, .queue_id = name.queue_id});
+    request.ext.Set(proto::kLagQueryField, "true");
+    Completion<int64_t> record = [progress, index](const Result<int64_t>& end) {
+      QueueStatistics& entry = progress->statistics.queues[index];
+      if (end.ok()) entry.lag = std::max(*end, *entry.offset) - *entry.offset;
+    };
+    instance.rpc().Call(broker->endpoint, std::move(request), instance.options().request_timeout,
+                        net::ExpectField(&proto::GetMaxOffsetResponseHeader::offset, std::move(record)));
   }
 }
 

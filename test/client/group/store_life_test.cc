@@ -114,13 +114,14 @@ TEST_F(StoreLifeTest, OrderedConsumer_GetsAllNewMessages) {
 
 TEST_F(StoreLifeTest, BroadcastingConsumer_GetsAllNewMessages) { ExpectAllNewMessages(Broadcasting()); }
 
-TEST_F(StoreLifeTest, PausedConsumer_NeitherCommitsNorResumesAtItsOldOffset) {
+TEST_F(StoreLifeTest, PausedConsumer_AsksForItsLag_NeitherCommitsNorResumesAtItsOldOffset) {
   PullConsumerCore& consumer = StartAssigned(true);
   ASSERT_EQ(Polled(consumer), Between(0, 10));
   ASSERT_TRUE(consumer.Pause({queue_}).ok());
   RestartIn(kEmpty, 20);
   Pull({.group = "readers", .max = 1});  // Creates the group.
   Run(seconds(120));
+  EXPECT_TRUE(Await<ConsumerStatistics>([&](auto done) { consumer.Statistics(done); }).ok());
   EXPECT_EQ(CommittedOffset("T", 0, "readers"), 0);
   ASSERT_TRUE(consumer.Resume({queue_}).ok());
   Run(seconds(1));
