@@ -12,6 +12,8 @@ namespace orbitmq::broker {
 namespace {
 
 constexpr Duration kSurveyTimeout = std::chrono::seconds(3);
+// Longer than a NameServer lists a broker that hangs.
+constexpr Duration kSilenceMax = std::chrono::minutes(3);
 
 }  // namespace
 
@@ -81,8 +83,9 @@ Async<int32_t> InitialLevel::Survey() {
     if (!allowed.ok()) co_return allowed;
     if (*allowed >= level) continue;
     level = *allowed;
-    deps_.broker.env.log().Info("this new broker joins a server with a lower format level",
-                                {{"server", server.ToString()}, {"level", level}});
+    deps_.broker.env.log().Info(
+        "this new broker joins a server that has a lower format level, or states none",
+        {{"server", server.ToString()}, {"level", level}});
     if (level == kBaseFormatLevel) break;
   }
   co_return level;
@@ -92,11 +95,14 @@ Async<int32_t> InitialLevel::LevelAllowedBy(Endpoint server) {
   using Version = proto::ServerVersionHeader;
   const Result<Version> version = co_await Await<Version>(
       [&](auto done) { net::AdminStub(deps_.rpc).GetVersion(server, kSurveyTimeout, std::move(done)); });
-  // Apache's 4.x servers ignore a request that they do not know, and others may reject the signature. A level
-  // that is too low can still be raised.
-  if (version.status().code() == StatusCode::kUnknown || version.status().wire_code() > 0)
-    co_return kBaseFormatLevel;
+  // Apache's 4.x servers ignore a request that they do not know, and others may reject the signature. Only
+  // time tells them from a server that is busy.
+  if (version.status().code() == StatusCode::kUnknown || version.status().wire_code() > 0) {
+    const MonoTime now = deps_.broker.env.clock().Monotonic();
+    if (now - silent_since_.try_emplace(server, now).first->second >= kSilenceMax) co_return kBaseFormatLevel;
+  }
   if (!version.ok()) co_return version.status().Annotate(server.ToString());
+  silent_since_.erase(server);
   if (version->format_level == 0) co_return version->format_level_max;  // A NameServer stores no level.
   // Brokers that are installed together must not hold each other at the base level.
   co_return std::max(version->format_level, version->initial_format_level.value_or(kBaseFormatLevel));

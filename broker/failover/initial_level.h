@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -53,6 +54,7 @@ class InitialLevel final {
   bool surveying_ = false;
   bool reached_cluster_ = false;
   std::vector<Task> waiting_;
+  std::map<Endpoint, MonoTime> silent_since_;  // The servers that were reached, but stated no version.
   LogThrottle failure_throttle_;
   Lifetime lifetime_;
 };

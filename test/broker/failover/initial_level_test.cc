@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The format level of a new broker with a fixed role.
+#include <chrono>
 #include <memory>
 #include <string>
 
@@ -98,6 +99,16 @@ TEST_F(InitialLevelTest, UnreachableNameServer_DelaysTheRaiseButNotTheRegistrati
   Kill(late);
 }
 
+TEST_F(InitialLevelTest, PausedNeighbour_OnlyDelaysTheRaise) {
+  sim::BrokerNode& neighbour = Add("a");
+  ASSERT_EQ(Start(neighbour), 3);
+  neighbour.Pause(std::chrono::seconds(5));
+  sim::BrokerNode& broker = Add("b");
+  Start(broker);
+  RunSeconds(12);
+  EXPECT_EQ(LevelOf(broker), 3);
+}
+
 TEST_F(InitialLevelTest, Apache4NameServer_KeepsLevelOneAfterItIsReplaced) {
   sim::NamesrvNode second(world_, {"second", "10.0.0.2", {}});
   sim::BrokerNode& broker = Add("a");
@@ -106,6 +117,7 @@ TEST_F(InitialLevelTest, Apache4NameServer_KeepsLevelOneAfterItIsReplaced) {
     sim::SimEnv env{world_.scheduler, world_.network, second.host(), world_.log};
     const sim::Apache4Server apache(env, second.address(), {});
     EXPECT_EQ(Start(broker), 1);
+    RunSeconds(200);
   }
   second.Start();
   RunSeconds(30);
