@@ -57,13 +57,13 @@ DisagreementTracker::DisagreementTracker(Dependencies deps)
 }
 
 // Returns false if the member must be forgotten.
-bool DisagreementTracker::MarkAbsent(MemberFilter& member) {
+bool DisagreementTracker::MarkAbsent(MemberFilter& member, Duration wait) {
   const MonoTime now = deps_.env.clock().Monotonic();
   if (member.absent_until != kNever) return now < member.absent_until;
   auto memory = absent_budget_.TryTake(SubscriptionBytes(member.subscription, member.filter.get()));
   if (!memory) return false;
   member.reservation = std::make_shared<const MemoryBudget::Units>(*std::move(memory));
-  member.absent_until = now + kReconnectTime;
+  member.absent_until = now + wait;
   return true;
 }
 
@@ -75,13 +75,20 @@ void DisagreementTracker::GroupChanged(const std::string& group, uint64_t unregi
     for (const auto& [key, member] : *filters) {
       if (topics[topic].contains(key) || (unregistered != 0 && member.peer == unregistered)) continue;
       if (deps_.clients.FindMember(group, member.client_id)) continue;  // It has changed its filter.
-      if (MemberFilter absent = member; MarkAbsent(absent)) topics[topic].emplace(key, std::move(absent));
+      if (MemberFilter absent = member; MarkAbsent(absent, kReconnectTime))
+        topics[topic].emplace(key, std::move(absent));
     }
   }
   FilterDisagreements::ByTopic after = DisagreementsAmong(std::move(topics));
   const bool changed = LogChanges(group, before, after);
   deps_.clients.disagreements().Set(group, std::move(after));
-  if (changed && deps_.format_level.active() >= kDisagreementsFormatLevel) file_.Save();
+  unsaved_ |= changed;
+  SaveIfAllowed();
+}
+
+void DisagreementTracker::SaveIfAllowed() {
+  if (deps_.format_level.active() >= kDisagreementsFormatLevel && std::exchange(unsaved_, false))
+    file_.Save();
 }
 
 void DisagreementTracker::Sweep() {
@@ -91,6 +98,8 @@ void DisagreementTracker::Sweep() {
   for (const auto& [group, topics] : deps_.clients.disagreements().All()) {
     if (std::ranges::any_of(topics, has_overdue)) GroupChanged(group);
   }
+  const MutexLock lock(mutex_);
+  SaveIfAllowed();  // The level may have been raised.
 }
 
 bool DisagreementTracker::LogChanges(const std::string& group, const FilterDisagreements::ByTopic& before,
@@ -153,7 +162,7 @@ Status DisagreementTracker::Restore(std::string_view text) {
       for (const SubscriptionData& data : consumer.subscription_data_set) {
         const auto filter = NewFilter(data);
         if (!filter.ok()) continue;
-        if (MemberFilter member{heartbeat->client_id, 0, data, *filter}; MarkAbsent(member))
+        if (MemberFilter member{heartbeat->client_id, 0, data, *filter}; MarkAbsent(member, kReturnTime))
           groups[consumer.group_name][data.topic].emplace(FilterKey(data), std::move(member));
       }
     }

@@ -24,7 +24,7 @@ inline constexpr int32_t kDisagreementsFormatLevel = 3;
 // Derives ClientTable::disagreements() from the groups' members, and logs their beginning and end.
 //
 // A member that loses its connection is probably still running, and the others would skip its messages before
-// it is back. Its side of a disagreement therefore counts for kReconnectTime, also after a restart.
+// it is back. Its side of a disagreement therefore counts for kReconnectTime, or kReturnTime after a restart.
 //
 // Threads: any. Its lock orders the updates, and only leaf locks are taken under it. Destroy it after `disk`
 // has stopped.
@@ -50,11 +50,14 @@ class DisagreementTracker final {
 
   // Java 4.x clients register again only with their periodic heartbeat, every 30 s.
   static constexpr Duration kReconnectTime = std::chrono::seconds(35);
+  // After a restart, they may first need their periodic route update, which takes as long.
+  static constexpr Duration kReturnTime = 2 * kReconnectTime;
 
  private:
   // The memory for the filters of absent members. Beyond it, they are forgotten immediately.
   static constexpr size_t kAbsentBytesMax = size_t{16} << 20;
-  bool MarkAbsent(MemberFilter& member);
+  bool MarkAbsent(MemberFilter& member, Duration wait);
+  void SaveIfAllowed() ORBITMQ_REQUIRES(mutex_);
   // Returns whether the filters differ.
   bool LogChanges(const std::string& group, const FilterDisagreements::ByTopic& before,
                   const FilterDisagreements::ByTopic& after) const;
@@ -64,6 +67,7 @@ class DisagreementTracker final {
   const Dependencies deps_;
   MemoryBudget absent_budget_{kAbsentBytesMax};
   Mutex mutex_;
+  bool unsaved_ ORBITMQ_GUARDED_BY(mutex_) = false;
   PersistedFile file_;
 };
 

@@ -256,6 +256,22 @@ TEST_F(FilterHoldTest, Broker_Crashes_HoldsUntilTheMembersAreBack) {
   EXPECT_EQ(RuntimeValue("filterHolds"), "0");
 }
 
+TEST_F(FilterHoldTest, LevelIsRaisedDuringAHold_BrokerCrashes_WaitsAMinuteForTheOtherMember) {
+  StartWithTopic();
+  BeginRollout();
+  SendTags({"b", "a"});
+  const proto::RaiseFormatLevelRequestHeader raise{kDisagreementsFormatLevel};
+  ASSERT_EQ(caller_->Call(RequestCode::kRaiseFormatLevel, raise).code, 0);
+  Run(seconds(11));
+  Crash();
+  Start();
+  Join("old", "a");
+  Run(seconds(60));
+  EXPECT_EQ(PullAs("old"), ">0");
+  Run(seconds(25));
+  EXPECT_EQ(PullAs("old"), "a>2");
+}
+
 TEST_F(FilterHoldTest, Slave_ServesAPull_HoldsToo) {
   Start(Master());
   ASSERT_EQ(CreateTopic("T", 1).code, ResponseCode::kSuccess);
