@@ -34,6 +34,19 @@ proto::Connection ConnectionOf(const ClientEntry& client) {
           .version = client.version};
 }
 
+// Without a delay, a message would use up its retries within seconds.
+Status CheckRetryPolicy(const proto::GroupRetryPolicy& policy) {
+  if (const auto& backoff = policy.exponential_retry_policy;
+      backoff && (backoff->initial < 0 || backoff->max < backoff->initial || backoff->multiplier < 1)) {
+    return {StatusCode::kInvalidArgument,
+            "an exponential retry policy needs 0 <= initial <= max, and a multiplier of at least 1"};
+  }
+  const auto& customized = policy.customized_retry_policy;
+  if (customized && std::ranges::any_of(customized->next, [](int64_t delay_ms) { return delay_ms < 0; }))
+    return {StatusCode::kInvalidArgument, "the retry policy has a negative delay"};
+  return {};
+}
+
 }  // namespace
 
 void GroupAdmin::ReplyWhenDurable(net::ServerRequest request) {
@@ -45,9 +58,14 @@ void GroupAdmin::ReplyWhenDurable(net::ServerRequest request) {
 
 std::optional<proto::GroupStart> GroupAdmin::StartOf(const proto::SubscriptionGroupConfig& config,
                                                      const GroupRef& before) const {
-  if (deps_.format_level.active() >= proto::kGroupStartFormatLevel)
-    return StartAfterUpdate(before, config.orbitmq_start, deps_.env.clock().Wall(),
+  if (deps_.format_level.active() >= proto::kGroupStartFormatLevel) {
+    // As in Apache, a lookup creates the group, and tools look before they create.
+    bool used = (before != nullptr && before->orbitmq_start) || deps_.clients.Details(config.group_name);
+    deps_.offsets.table().ForEachOf(
+        config.group_name, [&used](auto, auto, const auto&) { used = true; }, OffsetTable::LiteQueues::kSkip);
+    return StartAfterUpdate(used ? before : nullptr, config.orbitmq_start, deps_.env.clock().Wall(),
                             deps_.store.watermarks().appended);
+  }
   // Scripts pass this option to brokers of every level, so it is not rejected.
   if (config.orbitmq_start && config.orbitmq_start->from_min) {
     deps_.env.log().Warn(
@@ -62,6 +80,9 @@ Status GroupAdmin::UpdateGroup(proto::SubscriptionGroupConfig config, Holder cre
   const std::string name = config.group_name;
   const int32_t retry_queues = config.retry_queue_nums;
   const GroupRef before = deps_.groups.Find(name);
+  if (before == nullptr || before->group_retry_policy != config.group_retry_policy) {
+    if (Status valid = CheckRetryPolicy(config.group_retry_policy); !valid.ok()) return valid;
+  }
   const std::string changes = AttributeChangesOf(config.attributes);
   config.attributes = before != nullptr ? before->attributes : Attributes();
   if (Status applied = ApplyGroupAttributeChanges(changes, before == nullptr, config.attributes);

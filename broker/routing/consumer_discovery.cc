@@ -80,6 +80,7 @@ Async<Done> ConsumerDiscovery::RunRound(std::set<std::string> created) {
   Async<Neighbours> find = FindNeighbours();
   const Result<Neighbours> neighbours = co_await find;
   if (!neighbours.ok()) {
+    visited_.clear();  // While this broker is cut off, operators change only the other replica groups.
     for (const std::string& topic : created) deps_.topics.SetUnknownConsumers(topic, 0);
     co_return neighbours.status();
   }

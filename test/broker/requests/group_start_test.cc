@@ -155,6 +155,17 @@ TEST_F(GroupStartTest, OperatorsGroup_AddsATopicLater_StartsThereLikeANewGroup) 
   EXPECT_EQ(StartOf({.queue_id = 1}), 0) << "T is not an added topic";
 }
 
+TEST_F(GroupStartTest, GroupThatALookupHasCreated_IsUpdated_StartsThere) {
+  StartAt();
+  Store(2);
+  const proto::GetSubscriptionGroupConfigRequestHeader lookup{.group = "G"};
+  ASSERT_EQ(caller_->Call(RequestCode::kGetSubscriptiongroupConfig, lookup).code, ResponseCode::kSuccess);
+  Update({.group_name = "G"});
+  Store(3);
+  PassADay();
+  EXPECT_EQ(StartOf({}), 2);
+}
+
 TEST_F(GroupStartTest, GroupOfFirstUse_IsUpdated_GetsNoStart) {
   StartAt();
   Store(1, "Other");
