@@ -32,6 +32,21 @@ def broker_option_overrides_cluster_option(fixture):
 
 
 @case
+def mistyped_retry_policy_is_rejected_and_changes_nothing(fixture):
+    update = ("updateSubGroup", "-b", fixture.broker, "-g", "typist", "-p")
+    fixture.run(*update, '{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[2345]}}')
+    for policy, code, error in (
+            ('{"type":"CUSTOMIZED","next":[2000]}', 2, "no member 'next' there"),
+            ('{"type":"exponential"}', 2, "must be CUSTOMIZED or EXPONENTIAL"),
+            ('{"exponentialRetryPolicy":{"initial":1000}}', 2, "no member 'exponentialRetryPolicy'"),
+            ('{"type":"EXPONENTIAL","exponentialRetryPolicy":{"first":1}}', 2, "no member 'first'"),
+            ('{"type":"EXPONENTIAL","exponentialRetryPolicy":{"max":0}}', 1, "initial <= max"),
+            ('{"customizedRetryPolicy":{"next":[-1]}}', 1, "negative delay")):
+        assert error in fixture.run(*update, policy, code=code).stderr, policy
+    assert "2345" in fixture.run("getConsumerConfig", "-g", "typist").stdout
+
+
+@case
 def topic_permissions_can_be_revoked(fixture):
     fixture.topic("Closed", queues=1)
     fixture.run("produce", "-t", "Closed", input="before\n")

@@ -285,18 +285,22 @@ std::vector<Endpoint> WithoutUnreachable(Cluster& cluster, std::vector<Endpoint>
   return brokers;
 }
 
-}  // namespace
-
-std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group) {
+std::vector<std::string> BrokersWithout(bool proto::SubscriptionGroupConfig::*permission, Cluster& cluster,
+                                        const std::string& group) {
   std::vector<std::string> disabled;
   const auto brokers = BrokersOfGroup(cluster, group, "");
   if (!brokers.ok()) return disabled;
   const auto found = cluster.admin().CallAll(&net::AdminStub::FindGroup, *brokers, group);
   for (size_t i = 0; i < found.size(); ++i) {
-    if (found[i].ok() && *found[i] && !(*found[i])->consume_enable)
-      disabled.push_back((*brokers)[i].ToString());
+    if (found[i].ok() && *found[i] && !(**found[i].*permission)) disabled.push_back((*brokers)[i].ToString());
   }
   return disabled;
+}
+
+}  // namespace
+
+std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group) {
+  return BrokersWithout(&proto::SubscriptionGroupConfig::consume_enable, cluster, group);
 }
 
 std::set<std::string> UncommittedGroups(Cluster& cluster, const std::vector<Endpoint>& brokers) {
@@ -443,8 +447,12 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     if (!infos.ok()) return infos.status();
     snapshot.responding_members = infos->size();
     snapshot.same_subscriptions = SameSubscriptions(*infos, cluster.env().clock().WallMillis());
-    if (members->message_model != proto::MessageModel::kBroadcasting)
+    if (members->message_model != proto::MessageModel::kBroadcasting) {
       AddSubscriptionConflict(*infos, snapshot);
+    } else {
+      snapshot.no_broadcast_brokers =
+          BrokersWithout(&proto::SubscriptionGroupConfig::consume_broadcast_enable, cluster, group);
+    }
     AddMembers(group, *infos, snapshot);
   } else if (MembersAreUnknown(members.status()) &&
              (!AdminConnection::Unreachable(members.status()) || !stats.ok())) {

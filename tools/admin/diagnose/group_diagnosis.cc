@@ -290,6 +290,12 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
                    "; ", LagPhrase(TotalLag(snapshot))),
             "to enable consumption: mqadmin updateSubGroup -g GROUP -s true, with -b BROKER or -c CLUSTER"};
   }
+  if (!snapshot.no_broadcast_brokers.empty()) {
+    return {GroupState::kDisabled,
+            StrCat("broadcasting disabled: consumeBroadcastEnable=false on ",
+                   Join(snapshot.no_broadcast_brokers, ", ")),
+            "to allow broadcasting: mqadmin updateSubGroup -g GROUP -d true, with -b BROKER or -c CLUSTER"};
+  }
   if (!snapshot.denial.empty() && (IsOffline(snapshot) || (IsBehind(snapshot) && !MakesProgress(snapshot)))) {
     return {GroupState::kDenied,
             StrCat("access denied: ", LagPhrase(TotalLag(snapshot)), "; ", snapshot.denial),

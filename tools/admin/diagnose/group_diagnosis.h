@@ -87,7 +87,8 @@ struct GroupSnapshot {
   std::string read_failure{};  // Names a message, of any topic, that one of its brokers cannot read.
   // Brokers that deliver nothing to the group, because of consumeEnable=false.
   std::vector<std::string> disabled_brokers{};
-  std::vector<std::string> unknown{};  // Brokers whose lag could not be determined.
+  std::vector<std::string> no_broadcast_brokers{};  // Likewise, to a group whose members broadcast.
+  std::vector<std::string> unknown{};               // Brokers whose lag could not be determined.
   // Describes a problem on a broker that holds timer messages for the group's topics; empty if there is none.
   std::string timer_problem{};
   std::string timer_remedy{};
@@ -134,7 +135,7 @@ inline constexpr char kFilterHoldEffect[] =
     "until they agree, each waits at the first message that only another member wants";
 inline constexpr char kFilterHoldRemedy[] =
     "finish the deployment, or use separate groups; to skip those messages instead, run mqadmin "
-    "updateSubGroup --attributes +filter.hold=false for the group";
+    "updateSubGroup -c CLUSTER -g GROUP --attributes +filter.hold=false";
 
 bool IsOffline(const GroupSnapshot& snapshot);
 // Whether messages have waited too long, other than those that a working group is processing or retrying.

@@ -3,10 +3,14 @@
 #include "tools/admin/actions/group_change.h"
 
 #include <map>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/body_codec.h"
+#include "remoting/protocol/json/json.h"
 #include "tools/admin/text/java_text.h"
 #include "tools/admin/text/running_info_text.h"
 #include "tools/mqadmin/print/config_merge.h"
@@ -14,6 +18,43 @@
 
 namespace orbitmq::tools {
 namespace {
+
+// Decoding ignores what it does not know, so a typing error would silently select the default policy.
+Result<proto::GroupRetryPolicy> ParseRetryPolicy(const std::string& text) {
+  auto policy = proto::DecodeBody<proto::GroupRetryPolicy>(text);
+  const auto document = proto::JsonDocument::Parse(text);
+  if (!policy.ok() || !document.ok()) return policy;
+  const std::string_view type = document->root()["type"].Text().value_or("CUSTOMIZED");
+  if (type != "CUSTOMIZED" && type != "EXPONENTIAL")
+    return Status(StatusCode::kInvalidArgument, "the type must be CUSTOMIZED or EXPONENTIAL");
+  const bool customized = type == "CUSTOMIZED";
+  const std::string_view settings = customized ? "customizedRetryPolicy" : "exponentialRetryPolicy";
+  const auto unexpected = [&](std::string_view name) {
+    return Status(StatusCode::kInvalidArgument,
+                  StrCat("a policy of type ", type, " has no member '", Printable(name), "' there; its ",
+                         settings, customized ? " has next" : " has initial, max and multiplier"));
+  };
+  for (const auto& member : document->root().members()) {
+    const std::string_view name = member.key.Text().value_or("");
+    if (name != "type" && name != settings) return unexpected(name);
+  }
+  for (const auto& member : document->root()[settings].members()) {
+    const std::string_view name = member.key.Text().value_or("");
+    if (customized ? name != "next" : name != "initial" && name != "max" && name != "multiplier")
+      return unexpected(name);
+  }
+  return policy;
+}
+
+void WarnIfMinimumIsIgnored(Session& session, const std::vector<Endpoint>& brokers) {
+  const auto versions = session.admin().CallAll(&net::AdminStub::GetVersion, brokers);
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    if (!versions[i].ok() || versions[i]->format_level >= proto::kGroupStartFormatLevel) continue;
+    session.Warn(StrCat("-m true has no effect at ", brokers[i].ToString(),
+                        ", because it needs format level ", proto::kGroupStartFormatLevel,
+                        "; see mqadmin formatLevel"));
+  }
+}
 
 Result<GroupUpdate> ReadGroupUpdate(const Arguments& args) {
   GroupUpdate update{.group = args.Text("groupName"), .from_defaults = args.Has("java-defaults")};
@@ -27,7 +68,7 @@ Result<GroupUpdate> ReadGroupUpdate(const Arguments& args) {
   update.which_broker_when_consume_slowly = args.OptionalNumber<int64_t>("whichBrokerWhenConsumeSlowly");
   update.notify_consumer_ids_changed_enable = args.OptionalBool("notifyConsumerIdsChanged");
   if (args.Has("groupRetryPolicy")) {
-    auto policy = proto::DecodeBody<proto::GroupRetryPolicy>(args.Text("groupRetryPolicy"));
+    auto policy = ParseRetryPolicy(args.Text("groupRetryPolicy"));
     if (!policy.ok()) return UsageError(StrCat("option -p/--groupRetryPolicy: ", policy.status().text()));
     update.retry_policy = *std::move(policy);
   }
@@ -46,6 +87,7 @@ Status RunUpdateSubGroup(Session& session) {
   if (!targets.ok()) return targets.status();
   const auto changed = ApplyGroupUpdate(session.cluster(), *targets, *update);
   if (!changed.ok() || session.dry_run() || changed->empty()) return changed.status();
+  if (update->consume_from_min_enable == true) WarnIfMinimumIsIgnored(session, *targets);
   // The resulting configuration can differ between brokers. Maps each distinct text form to its JSON.
   std::map<std::string, Json> configs;
   for (const auto& group : *changed) configs.emplace(GroupText(group), Json::OfBody(group));

@@ -235,6 +235,8 @@ const Cause kCauses[] = {
      kDenied, "access denied", "correct the client's credentials"},
     {"disabled", [](auto& g) { g.disabled_brokers = {"a:1", "b:1"}; g.queues[0].lag = 7; },
      kDisabled, "consumeEnable=false on a:1, b:1; lag is 7 messages", "to enable consumption"},
+    {"may not broadcast", [](auto& g) { g.no_broadcast_brokers = {"a:1"}; },
+     kDisabled, "consumeBroadcastEnable=false on a:1", "to allow broadcasting"},
     {"blocked listener", [](auto& g) { g.queues[1].cached = 4; g.queues[1].idle_ms = 61'000; },
      kStuck, "T queue 1 of b; client-1 holds 4 messages and has consumed none for 61 s", "find where"},
     {"listeners block on their first messages",
