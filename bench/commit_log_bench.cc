@@ -40,6 +40,7 @@ namespace {
 
 constexpr int64_t kMiB = int64_t{1} << 20;
 constexpr int kDepths[] = {1, 8, 64, 512};
+constexpr FileLayout kLayouts[] = {FileLayout::kSparse, FileLayout::kAllocated, FileLayout::kZeroed};
 constexpr int kAlternations = 10;
 constexpr Duration kCleanInterval = std::chrono::milliseconds(300);
 
@@ -175,13 +176,22 @@ Status CommitLogBench::MeasureMachine() {
   metrics_.Add("machine: sequential write, MB/s", *sequential);
   metrics_.Add("machine: memory copy, MB/s", limits.MemoryCopy(4 * FLAGS_machine_mib * kMiB));
   for (const int depth : kDepths) {
-    for (const FileLayout layout : {FileLayout::kSparse, FileLayout::kAllocated, FileLayout::kZeroed}) {
+    for (const FileLayout layout : kLayouts) {
       auto cost = limits.MeasureSync(layout, record_bytes() * depth, FLAGS_sync_rounds / kAlternations);
       if (!cost.ok()) return cost.status();
       const std::string label = StrCat("machine: ", depth, " records, ", NameOf(layout), " file: ");
       metrics_.Add(label + "write p50, us", cost->write_us.QuantileMicros(0.5));
       metrics_.Add(label + "fdatasync p50, us", cost->sync_us.QuantileMicros(0.5));
     }
+  }
+  for (const FileLayout layout : kLayouts) {
+    auto small = limits.MeasureSync(layout, 4096, FLAGS_sync_rounds);
+    if (!small.ok()) return small.status();
+    auto large = limits.MeasureSync(layout, kMiB, static_cast<int>(FLAGS_machine_mib));
+    if (!large.ok()) return large.status();
+    const std::string label = StrCat("machine: synced appends, ", NameOf(layout), " file: ");
+    metrics_.Add(label + "4 KiB, us", small->total_us_mean());
+    metrics_.Add(label + "1 MiB, MB/s", kMiB / large->total_us_mean());
   }
   return {};
 }
