@@ -13,6 +13,7 @@ import argparse
 import collections
 import contextlib
 import json
+import mmap
 import pathlib
 import re
 import statistics
@@ -45,10 +46,13 @@ def server(args):
 
 @contextlib.contextmanager
 def standalone(build, directory, flush="ASYNC_FLUSH", arguments=()):
-    """Runs a standalone broker and yields (process, seconds until ready, NameServer address)."""
+    """Runs a standalone broker and yields (process, seconds until ready, NameServer address).
+
+    A `flush` of None keeps the broker's default.
+    """
+    settings = f"listenPort=0,flushDiskType={flush}" if flush else "listenPort=0"
     args = [str(pathlib.Path(build) / "bin" / "mqbroker"), "--standalone", "--data-dir", str(directory),
-             "--namesrv-port", "0", "--console", "off", "--set", f"listenPort=0,flushDiskType={flush}",
-             *arguments]
+             "--namesrv-port", "0", "--console", "off", "--set", settings, *arguments]
     with server(args) as (process, ready):
         yield process, ready, process.await_namesrv()
 
@@ -72,6 +76,14 @@ def cpu_seconds_by_thread(pid):
 
 def thread_cpu_seconds(pid):
     return cpu_seconds_by_thread(pid).total()
+
+
+def touch_memory(gib):
+    """Pre-faults memory. In a virtual machine the first touch of a page is slow, which would skew a run."""
+    if gib <= 0:
+        return
+    flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE
+    mmap.mmap(-1, gib << 30, flags=flags).close()
 
 
 class Metrics:

@@ -3,22 +3,17 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Scanner;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.apache.kafka.clients.admin.Admin;
-import org.apache.kafka.clients.admin.AlterConfigOp;
-import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.CloseOptions;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -26,26 +21,21 @@ import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Kafka's load generator for bench/compare_kafka. Its argument is the broker's address. It accepts the
- * commands of sdk_load.cc, and also `create TOPIC PARTITIONS REPLICAS`, `set TOPIC OPTION VALUE` and
- * `delete TOPIC`.
+ * The load generator for Kafka's Java client, with default options. Its argument is the broker's address.
+ * It has the commands of load.h for plain asynchronous sends of random bodies, `consumer` and `steady` as in
+ * sdk_load.cc, and also `create TOPIC PARTITIONS REPLICAS [OPTION VALUE]...` and `delete TOPIC`.
  */
 public final class KafkaLoad {
     private final String address;
     private final Admin admin;
-    // Where the last producer began. A topic with many partitions is reused, because creating it is slow.
-    private final Map<TopicPartition, Long> firstOffsets = new HashMap<>();
     private KafkaProducer<byte[], byte[]> producer;
     private KafkaConsumer<byte[], byte[]> consumer;
-    private Semaphore window;
     private String topic;
     private byte[] body;
-    private byte[][] keys;
 
     private KafkaLoad(String address) {
         this.address = address;
@@ -59,85 +49,49 @@ public final class KafkaLoad {
         }
     }
 
-    private void setOption(String name, String option, String value) throws Exception {
-        var change = new AlterConfigOp(new ConfigEntry(option, value), AlterConfigOp.OpType.SET);
-        var resource = new ConfigResource(ConfigResource.Type.TOPIC, name);
-        admin.incrementalAlterConfigs(Map.of(resource, List.of(change))).all().get();
+    private void create(Scanner words) throws Exception {
+        var created = new NewTopic(words.next(), words.nextInt(), words.nextShort());
+        Map<String, String> options = new HashMap<>();
+        while (words.hasNext()) {
+            options.put(words.next(), words.next());
+        }
+        admin.createTopics(List.of(created.configs(options))).all().get();
     }
 
     private void startProducer(Scanner words) throws Exception {
         topic = words.next();
         body = new byte[words.nextInt()];
-        new Random(1).nextBytes(body);
-        Map<String, Object> options =
-            new HashMap<>(Map.of("bootstrap.servers", address, "linger.ms", words.nextInt()));
-        int batchBytes = words.nextInt();
-        if (batchBytes >= 0) {
-            options.put("batch.size", batchBytes);
+        if (!words.nextLine().equals(" random plain 0")) {
+            throw new IllegalArgumentException("only plain asynchronous sends of random bodies are possible");
         }
-        int inFlight = words.nextInt();
-        window = inFlight > 0 ? new Semaphore(inFlight) : null;
-        // Kafka's producer is ordered and keeps metrics by default.
-        keys = new byte[words.nextInt()][];
-        Arrays.setAll(keys, i -> Integer.toString(i).getBytes());
-        producer = new KafkaProducer<>(options, new ByteArraySerializer(), new ByteArraySerializer());
-        firstOffsets.clear();
-        var results = producer.partitionsFor(topic).stream()
-            .map(queue -> producer.send(new ProducerRecord<>(topic, queue.partition(), null, body))).toList();
-        for (var result : results) {
-            firstOffsets.put(new TopicPartition(topic, result.get().partition()), result.get().offset());
+        new Random(1).nextBytes(body);
+        producer = new KafkaProducer<>(Map.of("bootstrap.servers", address),
+            new ByteArraySerializer(), new ByteArraySerializer());
+        // With replicas, the partitions have different leaders.
+        for (var queue : producer.partitionsFor(topic)) {
+            producer.send(new ProducerRecord<>(topic, queue.partition(), null, body)).get();
         }
     }
 
-    private long send(long millis) throws Exception {
-        Callback done = (result, error) -> {
-            exitOn(error);
-            if (window != null) {
-                window.release();
-            }
-        };
+    private long send(long millis, long countMax) {
+        Callback done = (result, error) -> exitOn(error);
         long count = 0;
-        for (long end = System.nanoTime() + millis * 1_000_000; System.nanoTime() < end;) {
-            for (int i = 0; i < 100; i++, count++) {
-                if (window != null) {
-                    window.acquire();
-                }
-                byte[] key = keys.length == 0 ? null : keys[(int) (count % keys.length)];
-                producer.send(new ProducerRecord<>(topic, key, body), done);
+        long end = System.nanoTime() + millis * 1_000_000;
+        while (count < countMax && System.nanoTime() < end) {
+            for (long stop = Math.min(countMax, count + 100); count < stop; count++) {
+                producer.send(new ProducerRecord<>(topic, body), done);
             }
         }
         producer.flush();
         return count;
     }
 
-    private String latency(long millis) throws Exception {
-        var times = new ArrayList<Long>();
-        long end = System.nanoTime() + millis * 1_000_000;
-        do {
-            long start = System.nanoTime();
-            producer.send(new ProducerRecord<>(topic, body)).get();
-            times.add(System.nanoTime() - start);
-        } while (System.nanoTime() < end);
-        Collections.sort(times);
-        return times.size() + " " + times.get(times.size() / 2) + " " + times.get(times.size() * 99 / 100);
-    }
-
     private void startConsumer(String group) {
         consumer = new KafkaConsumer<>(Map.of("bootstrap.servers", address, "group.id", group),
             new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        consumer.partitionsFor(topic);
-    }
-
-    private long read(long count) {
-        consumer.assign(firstOffsets.keySet());
-        firstOffsets.forEach(consumer::seek);
-        long bytes = 0;
-        while (bytes < count * body.length) {
-            for (var message : consumer.poll(Duration.ofSeconds(1))) {
-                bytes += message.value().length;
-            }
-        }
-        return bytes / body.length;
+        consumer.assign(consumer.partitionsFor(topic).stream()
+            .map(queue -> new TopicPartition(topic, queue.partition())).toList());
+        consumer.seekToBeginning(consumer.assignment());
     }
 
     private static String valuesAt(long[] ranks, long[] values, int skipped) {
@@ -151,7 +105,10 @@ public final class KafkaLoad {
         int skipped = (int) (rate * words.nextLong() / 1000);
         int count = skipped + (int) (rate * words.nextLong() / 1000);
         long[] ranks = LongStream.range(0, words.nextInt()).map(unused -> words.nextLong()).toArray();
-        read(firstOffsets.size());  // The producer began with one message for each queue.
+        // The producer began with one message for each queue.
+        for (int left = consumer.assignment().size(); left > 0;) {
+            left -= consumer.poll(Duration.ofSeconds(1)).count();
+        }
 
         long[] acks = new long[count];
         long[] deliveries = new long[count];
@@ -200,16 +157,11 @@ public final class KafkaLoad {
         Object result = "";
         String command = words.next();
         switch (command) {
-            case "create" ->
-                admin.createTopics(List.of(new NewTopic(words.next(), words.nextInt(), words.nextShort())))
-                    .all().get();
-            case "set" -> setOption(words.next(), words.next(), words.next());
+            case "create" -> create(words);
             case "delete" -> admin.deleteTopics(List.of(words.next())).all().get();
             case "producer" -> startProducer(words);
-            case "send" -> result = send(words.nextLong());
-            case "latency" -> result = latency(words.nextLong());
+            case "send" -> result = send(words.nextLong(), words.nextLong());
             case "consumer" -> startConsumer(words.next());
-            case "read" -> result = read(words.nextLong());
             case "steady" -> result = steady(words);
             case "close" -> close();
             default -> throw new IllegalArgumentException("unknown command: " + command);

@@ -5,7 +5,11 @@ import pathlib
 import re
 import statistics
 
+from rows import KAFKA, KAFKA_SYNCED, ROWS
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+PAGE = ROOT / 'docs/reference/kafka-performance.md'
+SCALING_ROWS = ('send-100b', 'send-unique-key', 'send-1kib', 'send-blocking-32', 'send-cluster')
 
 
 def number(value):
@@ -36,6 +40,8 @@ def compiler_percent(sample, side):
 
 
 def summary(samples):
+    if 'limits' in samples:
+        return '; '.join(f'{title} {number(value)}' for title, value in samples['limits'].items())
     return '; '.join(f'{command} {number(rate(sample))}/s, client {number(cpu_us(sample, "client"))} us, '
                      f'broker {number(cpu_us(sample, "broker"))} us' for command, sample in samples.items())
 
@@ -67,39 +73,76 @@ def markdown(header, rows):
     return ''.join([lines[0], '|---' * len(header) + '|\n', *lines[1:]])
 
 
-def tables(rows, results):
-    """Returns {heading: Markdown table}. `rows` lists the (workload, system) pairs in order."""
-    def table(command, columns, cells_of, selected):
-        lines, previous = [], None
-        for workload, system in selected:
-            samples = [result[command] for result in results
-                       if (result['workload'], result['system']) == (workload, system) and command in result]
-            if samples:
-                lines.append(['' if workload == previous else workload, system, *cells_of(samples)])
-                previous = workload
+def samples_of(results, name, system):
+    return [result[ROWS[name].command] for result in results
+            if (result['workload'], result['system']) == (name, system)]
+
+
+def throughput_lines(row, by_system):
+    """The last column divides the median rate of the first system, which is OrbitMQ, by that of a peer."""
+    medians = {system: statistics.median(map(rate, samples)) for system, samples in by_system.items()}
+    ours = medians.get(row.ours[0])
+    for system, samples in by_system.items():
+        ratio = number(ours / medians[system]) if ours and system not in row.ours else ''
+        yield [system, *throughput_cells(samples), ratio]
+    if row.no_kafka:
+        yield ['Kafka', f'No counterpart: {row.no_kafka}', '', '', '']
+
+
+def latency_lines(_, by_system):
+    return ([system, *latency_cells(samples)] for system, samples in by_system.items())
+
+
+def thread_lines(row, by_system):
+    return ([system, *thread_cells(samples)] for system, samples in by_system.items() if system in row.ours)
+
+
+def compiler_lines(results):
+    shares = {"Kafka's broker": [compiler_percent(sample, 'broker') for name in ROWS
+                                 for system in (KAFKA, KAFKA_SYNCED)
+                                 for sample in samples_of(results, name, system)],
+              'Java clients': [compiler_percent(result['send'], 'client') for result in results
+                               if result['workload'] in ('send-java', 'send-grpc')]}
+    return ([title, span(values)] for title, values in shares.items() if values)
+
+
+def limit_lines(results):
+    runs = [result['limits'] for result in results if 'limits' in result]
+    return ([title, span([run[title] for run in runs])] for title in (runs[0] if runs else ()))
+
+
+def tables(pairs, results):
+    """Returns {heading: Markdown table}. `pairs` lists the selected rows' names and systems in order."""
+    results = [result for result in results if (result['workload'], result['system']) in pairs]
+
+    def table(columns, lines_of, is_shown):
+        lines = []
+        for name, row in ROWS.items():
+            by_system = {system: found for system in row.systems
+                         if (found := samples_of(results, name, system))}
+            if by_system and is_shown(name, row):
+                lines += [['' if at else row.title, *line]
+                          for at, line in enumerate(lines_of(row, by_system))]
         return markdown(['Workload', 'System', *columns], lines)
 
-    throughput = ['Messages/s', 'Client CPU (µs)', 'Broker CPU (µs)']
+    throughput = ['Messages/s', 'Client CPU (µs)', 'Broker CPU (µs)', 'OrbitMQ ÷ this']
     threads = ['Network thread (µs)', 'Busiest other thread', 'Its CPU (µs)', 'Limit (messages/s)']
-    compiler = []
-    for title, command in (('Sending', 'send'), ('Reading', 'read'), ('Latency', 'latency')):
-        samples = [result[command] for result in results if 'Kafka' in result['system'] and command in result]
-        if samples:
-            compiler.append([title, *(span([compiler_percent(sample, side) for sample in samples])
-                                      for side in ('client', 'broker'))])
     return {
-        'Sending': table('send', throughput, throughput_cells, rows),
-        'Reading': table('read', throughput, throughput_cells, rows),
-        'Latency': table('latency', ['p50 (µs)', 'p99 (µs)'], latency_cells, rows),
-        'Scaling limit': table('send', threads, thread_cells, [row for row in rows if 'OrbitMQ' in row[1]]),
-        'Warm-up': markdown(['JIT compiler', 'Client CPU (%)', 'Broker CPU (%)'], compiler),
+        'Sending': table(throughput, throughput_lines, lambda _, row: not row.read_way),
+        'Reading': table(throughput, throughput_lines, lambda _, row: row.read_way),
+        'Latency': table(['p50 (µs)', 'p99 (µs)'], latency_lines, lambda _, row: row.threads),
+        'Scaling limit': table(threads, thread_lines, lambda name, _: name in SCALING_ROWS),
+        'Limits of the machine': markdown(['Limit', 'Value'], limit_lines(results)),
+        'Warm-up': markdown(['JIT compiler', 'Share of the CPU time (%)'], compiler_lines(results)),
     }
 
 
-def update_page(page, new_tables):
-    """Replaces the first table after each heading."""
-    text = page.read_text()
+def update_page(new_tables):
+    """Replaces the first table after each heading. A missing section is added before the method."""
+    text = PAGE.read_text()
     for heading, table in new_tables.items():
+        if f'# {heading}\n' not in text:
+            text = text.replace('\n## Method\n', f'\n## {heading}\n\n{table}\n## Method\n')
         old = re.compile(r'(?m)(^\|.*\n)+').search(text, text.index(f'# {heading}\n'))
         text = text[:old.start()] + table + text[old.end():]
-    page.write_text(text)
+    PAGE.write_text(text)

@@ -1,51 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
-// OrbitMQ's load generator for bench/compare_kafka, which times the commands. Keep KafkaLoad.java equivalent.
+// The load generator for OrbitMQ's SDK. It has the commands of load.h, and one that KafkaLoad.java also has:
 //
-// It reads one command per line, and prints "done" followed by the results. Any error ends the process.
-//
-//   producer TOPIC BODY_BYTES LINGER_MS BATCH_BYTES IN_FLIGHT KEYS
-//                    Starts a producer and sends one message to each queue. BATCH_BYTES is 0 to disable
-//                    batching, and -1 for the client's default, as is an IN_FLIGHT of 0. With KEYS above 0,
-//                    `send` cycles through that many keys, and the producer is ordered and keeps metrics.
-//   send MS          Sends asynchronously for this long, and awaits the results. Prints the count.
-//   latency MS       Sends one message at a time. Prints the count, and the p50 and p99 in nanoseconds.
-//   consumer GROUP   Starts a consumer for the last producer's topic. It fetches nothing yet.
-//   read COUNT       Reads at least this many messages from the beginning. Prints the count.
 //   steady RATE WARM_MS MS COUNT RANK...
 //                    Sends RATE messages per second on a fixed schedule while the consumer reads them. After
 //                    WARM_MS, measures for MS from the time at which each message was due. Prints the
 //                    microseconds until the acknowledgement at each of the COUNT ranks (in parts per
 //                    million), and then those until the delivery.
-//   close            Stops the producer and the consumer.
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
-#include <cstring>
-#include <iostream>
 #include <optional>
-#include <random>
+#include <span>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "bench/kafka/load.h"
 #include "orbitmq/producer.h"
 #include "orbitmq/pull_consumer.h"
+#include "orbitmq/push_consumer.h"
+#include "orbitmq/simple_consumer.h"
+#include "orbitmq/transaction_producer.h"
 
 namespace orbitmq::bench {
 namespace {
 
 using SteadyClock = std::chrono::steady_clock;
 
-constexpr Millis kSendTimeout{30'000};
-constexpr size_t kPollMessagesMax = 500;  // The default of Kafka's max.poll.records.
-
-[[noreturn]] void Exit(const std::string& problem) {
-  std::cerr << "error: " << problem << '\n';
-  std::_Exit(1);
-}
+constexpr Millis kFlushTimeout{60'000};
+constexpr Millis kPollTimeout{1000};
+constexpr Millis kDelay = std::chrono::hours(1);  // No delivery competes with the sends.
 
 void Require(const Status& status) {
   if (!status.ok()) Exit(status.ToString());
@@ -62,11 +48,8 @@ T Take(Result<T> result) {
   return std::move(result).value();
 }
 
-template <typename T>
-T NextArgument() {
-  T value{};
-  if (!(std::cin >> value)) Exit("an argument of the command is missing or invalid");
-  return value;
+void AddAll(std::span<const ReceivedMessage> messages, Receipts& receipts) {
+  for (const ReceivedMessage& message : messages) receipts.Add(message.body());
 }
 
 // When each message of a steady load is due. A stall thus counts for every message that it delays.
@@ -91,110 +74,127 @@ std::string ValuesAt(const std::vector<int64_t>& ranks, std::vector<int64_t> val
   return text;
 }
 
-class Load final {
+class SdkClient final : public LoadClient {
  public:
-  explicit Load(ClientOptions client) : client_(std::move(client)) {}
+  explicit SdkClient(ClientOptions client) : client_(std::move(client)) {}
 
-  std::string Run(const std::string& command) {
-    if (command == "send" && producer_) return Send(Millis(NextArgument<int64_t>()));
-    if (command == "latency" && producer_) return Latency(Millis(NextArgument<int64_t>()));
-    if (command == "read" && consumer_) return Read(NextArgument<size_t>());
-    if (command == "steady" && producer_ && consumer_) return Steady();
-    if (command == "producer") {
-      StartProducer();
-    } else if (command == "consumer") {
-      StartConsumer();
-    } else if (command == "close") {
-      producer_.reset();
-      consumer_.reset();
-    } else {
-      Exit("the command is unknown, or its client has not been started: " + command);
-    }
-    return "";
-  }
-
- private:
-  void StartProducer() {
-    message_.topic = NextArgument<std::string>();
-    message_.body.resize(NextArgument<size_t>());
-    std::minstd_rand generator;
-    for (char& byte : message_.body) byte = static_cast<char>(generator());
+  void StartProducer(const Workload& workload) override {
+    workload_ = workload;
     ProducerOptions options;
     options.client = client_;
     options.group = "load";
-    options.send_timeout = kSendTimeout;
     options.when_full = WhenFull::kWait;
-    options.batch_linger = Millis(NextArgument<int64_t>());
-    const auto batch_bytes = NextArgument<int64_t>();
-    options.batching = batch_bytes != 0;
-    if (batch_bytes > 0) options.batch_bytes_max = static_cast<size_t>(batch_bytes);
-    if (const auto count = NextArgument<size_t>(); count > 0) options.async_count_max = count;
-    keys_.resize(NextArgument<size_t>());
-    for (size_t i = 0; i < keys_.size(); ++i) keys_[i] = std::to_string(i);
-    options.ordered = !keys_.empty();
-    if (options.ordered) options.client.metrics = [](const ClientMetrics&) {};
-    producer_.emplace(Take(Producer::Start(options)));
-    for (const MessageQueue& queue : Take(producer_->PublishQueues(message_.topic))) {
-      SendOptions target;
-      if (!options.ordered)
-        target.queue = queue;  // An ordered producer rejects a queue, and rotates instead.
-      producer_->SendAsync(message_, std::move(target), &RequireSent);
+    options.ordered = workload.way == SendWay::kOrdered;
+    if (workload.way != SendWay::kTransactional) {
+      producer_.emplace(Take(Producer::Start(options)));
+      return;
     }
-    Require(producer_->Flush(kSendTimeout));
+    if (workload.blocking_threads == 0) Exit("transactions need blocking threads");
+    const auto check = [](const ReceivedMessage&) { return TransactionState::kCommit; };
+    transactions_.emplace(Take(TransactionProducer::Start(options, check)));
   }
 
-  std::string Send(Millis duration) {
-    size_t count = 0;
-    for (const auto end = SteadyClock::now() + duration; SteadyClock::now() < end;) {
-      for (int i = 0; i < 100; ++i, ++count) {
-        SendOptions target;
-        if (!keys_.empty()) target.sharding_key = keys_[count % keys_.size()];
-        producer_->SendAsync(message_, std::move(target), &RequireSent);
-      }
-    }
-    Require(producer_->Flush(kSendTimeout));
-    return std::to_string(count);
+  void SendAsync(const Outgoing& outgoing) override {
+    producer_->SendAsync(MessageOf(outgoing), OptionsOf(outgoing), &RequireSent);
   }
 
-  std::string Latency(Millis duration) {
-    std::vector<std::chrono::nanoseconds> times;
-    const auto end = SteadyClock::now() + duration;
-    do {
-      const auto start = SteadyClock::now();
-      RequireSent(producer_->Send(message_));
-      times.push_back(SteadyClock::now() - start);
-    } while (SteadyClock::now() < end);
-    std::sort(times.begin(), times.end());
-    return std::to_string(times.size()) + " " + std::to_string(times[times.size() / 2].count()) + " " +
-           std::to_string(times[times.size() * 99 / 100].count());
+  void AwaitSends() override { Require(producer_->Flush(kFlushTimeout)); }
+
+  void SendBlocking(const Outgoing& outgoing) override {
+    if (producer_) return RequireSent(producer_->Send(MessageOf(outgoing), OptionsOf(outgoing)));
+    const auto work = [](const SendResult&) { return TransactionState::kCommit; };
+    Require(Take(transactions_->Send(MessageOf(outgoing), work)).end_status);
   }
 
-  void StartConsumer() {
-    PullConsumerOptions options;
+  void StartConsumer(const std::string& group, ReadWay way) override {
+    group_ = group;
+    read_way_ = way;
+    // The other consumers fetch as soon as they start.
+    if (way != ReadWay::kPull) return;
+    pull_.emplace(Take(PullConsumer::Start(ConsumerOptions<PullConsumerOptions>())));
+    queues_ = Take(pull_->Queues(workload_.topic));
+  }
+
+  void Read(Receipts& receipts) override {
+    if (read_way_ == ReadWay::kPull) return Pull(receipts);
+    if (read_way_ == ReadWay::kPop) return Pop(receipts);
+    Listen(receipts);
+  }
+
+  void Close() override {
+    producer_.reset();
+    transactions_.reset();
+    pull_.reset();
+    push_.reset();
+    simple_.reset();
+  }
+
+  std::string RunOwn(const std::string& command) override {
+    return command == "steady" && producer_ && pull_ ? Steady() : LoadClient::RunOwn(command);
+  }
+
+ private:
+  Message MessageOf(const Outgoing& outgoing) const {
+    Message message{.topic = workload_.topic, .body = std::string(outgoing.body)};
+    if (workload_.way == SendWay::kUniqueKey) message.keys.emplace_back(outgoing.key);
+    if (workload_.way == SendWay::kDelayed) message.deliver_after = kDelay;
+    return message;
+  }
+
+  SendOptions OptionsOf(const Outgoing& outgoing) const {
+    SendOptions options;
+    if (workload_.way != SendWay::kUniqueKey) options.sharding_key = outgoing.key;
+    if (workload_.way == SendWay::kSelector)
+      options.selector = [](const auto&, const Message& message) { return size_t{NumberOf(message.body)}; };
+    return options;
+  }
+
+  template <typename Options>
+  Options ConsumerOptions() const {
+    Options options;
     options.client = client_;
-    options.group = NextArgument<std::string>();
+    options.group = group_;
     options.consume_from = ConsumeFrom::kFirstOffset;
-    consumer_.emplace(Take(PullConsumer::Start(options)));
-    queues_ = Take(consumer_->Queues(message_.topic));
+    if (read_way_ != ReadWay::kPull) options.subscriptions = {{.topic = workload_.topic}};
+    return options;
   }
 
-  std::string Read(size_t count) {
-    Require(consumer_->Assign(queues_));
-    size_t bytes = 0;
-    while (bytes < count * message_.body.size()) {
-      const PollResult polled = Take(consumer_->Poll(Millis(1000), kPollMessagesMax));
-      for (const ReceivedMessage& message : polled.messages) bytes += message.body().size();
+  void Pull(Receipts& receipts) {
+    Require(pull_->Assign(queues_));
+    while (receipts.Missing() > 0)
+      AddAll(Take(pull_->Poll(kPollTimeout, kPollMessagesMax)).messages, receipts);
+  }
+
+  void Pop(Receipts& receipts) {
+    simple_.emplace(Take(SimpleConsumer::Start(ConsumerOptions<SimpleConsumerOptions>())));
+    while (receipts.Missing() > 0) {
+      const std::vector<ReceivedMessage> messages = Take(simple_->Receive());
+      AddAll(messages, receipts);
+      if (!messages.empty()) Require(simple_->Ack(messages));
     }
-    return std::to_string(bytes / message_.body.size());
+  }
+
+  void Listen(Receipts& receipts) {
+    auto options = ConsumerOptions<PushConsumerOptions>();
+    options.ordered = read_way_ == ReadWay::kOrdered;
+    options.allow_pop = read_way_ == ReadWay::kPushPop;
+    const auto listener = [&receipts](std::span<const ReceivedMessage> messages, ConsumeContext&) {
+      AddAll(messages, receipts);
+      return ConsumeResult::kSuccess;
+    };
+    push_.emplace(Take(PushConsumer::Start(options, listener)));
+    while (receipts.Missing() > 0) std::this_thread::sleep_for(Millis(5));
   }
 
   std::string Steady() {
-    const auto rate = NextArgument<int64_t>();
-    const int64_t skipped = rate * NextArgument<int64_t>() / 1000;
-    const int64_t count = skipped + rate * NextArgument<int64_t>() / 1000;
-    std::vector<int64_t> ranks(NextArgument<size_t>());
-    for (int64_t& rank : ranks) rank = NextArgument<int64_t>();
-    Read(queues_.size());  // The producer began with one message for each queue.
+    const auto rate = NextNumber();
+    const int64_t skipped = rate * NextNumber() / 1000;
+    const int64_t count = skipped + rate * NextNumber() / 1000;
+    std::vector<int64_t> ranks(static_cast<size_t>(NextNumber()));
+    for (int64_t& rank : ranks) rank = NextNumber();
+    Receipts first(1, workload_.body_bytes);
+    Read(first);  // The producer began with one message.
+    Bodies bodies(workload_.body_bytes, Content::kRandom);
 
     std::vector<int64_t> acks(static_cast<size_t>(count));
     std::vector<int64_t> deliveries;
@@ -202,13 +202,13 @@ class Load final {
     std::thread reader([&] { deliveries = AwaitDeliveries(schedule, count); });
     for (int64_t number = 0; number < count; ++number) {
       std::this_thread::sleep_until(schedule.DueTime(number));
-      std::memcpy(message_.body.data(), &number, sizeof(number));
-      producer_->SendAsync(message_, {}, [&, number](const Result<SendResult>& result) {
+      Message message = MessageOf({.body = bodies.Numbered(static_cast<uint32_t>(number)), .key = {}});
+      producer_->SendAsync(std::move(message), {}, [&, number](const Result<SendResult>& result) {
         RequireSent(result);
         acks[static_cast<size_t>(number)] = schedule.MicrosSinceDue(number);
       });
     }
-    Require(producer_->Flush(kSendTimeout));
+    AwaitSends();
     reader.join();
     return ValuesAt(ranks, std::move(acks), skipped) + ValuesAt(ranks, std::move(deliveries), skipped);
   }
@@ -217,10 +217,9 @@ class Load final {
   std::vector<int64_t> AwaitDeliveries(const Schedule& schedule, int64_t count) {
     std::vector<int64_t> latencies(static_cast<size_t>(count), -1);
     while (count > 0) {
-      const PollResult polled = Take(consumer_->Poll(Millis(1000), kPollMessagesMax));
+      const PollResult polled = Take(pull_->Poll(kPollTimeout, kPollMessagesMax));
       for (const ReceivedMessage& message : polled.messages) {
-        int64_t number = 0;
-        std::memcpy(&number, message.body().data(), sizeof(number));
+        const int64_t number = NumberOf(message.body());
         int64_t& latency = latencies.at(static_cast<size_t>(number));
         if (latency >= 0) continue;  // A duplicate.
         latency = schedule.MicrosSinceDue(number);
@@ -231,28 +230,27 @@ class Load final {
   }
 
   const ClientOptions client_;
-  Message message_;
-  std::vector<std::string> keys_;
+  Workload workload_;
+  std::string group_;
+  ReadWay read_way_ = ReadWay::kPull;
   std::vector<MessageQueue> queues_;
   std::optional<Producer> producer_;
-  std::optional<PullConsumer> consumer_;
+  std::optional<TransactionProducer> transactions_;
+  std::optional<PullConsumer> pull_;
+  std::optional<PushConsumer> push_;
+  std::optional<SimpleConsumer> simple_;
 };
 
 }  // namespace
 }  // namespace orbitmq::bench
 
 int main(int argc, char** argv) {
-  if (argc < 2 || argc > 3) {
-    std::cerr << "usage: sdk_load NAMESRV [CA_FILE]; bench/compare_kafka runs this program\n";
-    return 2;
-  }
-  orbitmq::ClientOptions client;
-  client.namesrv_addr = argv[1];
-  if (argc == 3) client.tls = {.enabled = true, .trusted_ca_path = argv[2]};
-  orbitmq::bench::Load load(std::move(client));
-  for (std::string command; std::cin >> command;) {
-    const std::string results = load.Run(command);
-    std::cout << "done " << results << std::endl;
-  }
+  if (argc < 2 || argc > 3)
+    orbitmq::bench::Exit("usage: sdk_load NAMESRV [CA_FILE]; bench/compare_kafka runs this program");
+  orbitmq::ClientOptions options;
+  options.namesrv_addr = argv[1];
+  if (argc == 3) options.tls = {.enabled = true, .trusted_ca_path = argv[2]};
+  orbitmq::bench::SdkClient client(std::move(options));
+  orbitmq::bench::RunCommands(client);
   return 0;
 }

@@ -11,15 +11,13 @@ import time
 
 import report
 import systems
-from systems import FEW_QUEUES, call
+from systems import call
 
 ORBITMQ, KAFKA, APACHE = 'OrbitMQ', 'Kafka', 'Apache RocketMQ'
 SYNCED, UNSYNCED = 'With syncs', 'Without syncs'
 FLUSH = {SYNCED: 'SYNC_FLUSH', UNSYNCED: 'ASYNC_FLUSH'}
 RATE, BODY_BYTES, SKIPPED_SECONDS = 1000, 1024, 3
 WARM_UP_STEP_SECONDS, WARM_COMPILER_CORES = 20, 0.15
-# Each client's default. Without its linger, Kafka's brokers saturate two cores and deliver later.
-LINGER_MS, BATCH_BYTES = {ORBITMQ: 0, KAFKA: 5, APACHE: 0}, 16 << 10
 PERCENTILES = [50, 70, 80, 90, 95, 97, 98, 99, 99.5, 99.7, 99.8, 99.9, 99.95, 99.97, 99.98, 99.99]
 TABLE_PERCENTILES = [50, 99, 99.9, 99.99]
 LATENCIES = {'Delivery': 'delivery_ms', 'Acknowledgement': 'ack_ms'}
@@ -31,11 +29,11 @@ def value_at(percentile, result, latency):
 
 class Comparison:
     ROWS = dict.fromkeys(FLUSH, (ORBITMQ, KAFKA, APACHE))
-    RESULTS, PAGE = 'steady-results.jsonl', report.ROOT / 'docs/reference/kafka-performance.md'
+    RESULTS, PROGRAMS = 'steady-results.jsonl', ('sdk_load',)
     DEFAULTS = {'seconds': 60, 'warm_seconds': 600}
 
     def __init__(self, stack, options, needed):
-        self.options = options
+        self.options, needed = options, {system for _, system in needed}
         if KAFKA in needed:
             systems.fetch(options.peers, 'kafka')
             self.kafka = systems.Kafka(stack, options.peers, options.work, replicas=3)
@@ -64,16 +62,15 @@ class Comparison:
     def _target(self, title, system):
         if system == KAFKA:
             syncs = {'flush.messages': 1} if title == SYNCED else {}
-            return self.kafka.target(FEW_QUEUES, {'min.insync.replicas': 2, **syncs})
+            return self.kafka.target({'min.insync.replicas': 2, **syncs})
         if system == APACHE:
-            return self.apache[title].target(FEW_QUEUES)
-        return systems.production_group(self.options.build, self.options.work, FEW_QUEUES, FLUSH[title],
-                                        secured=False)
+            return self.apache[title].target()
+        return systems.production_group(self.options.build, self.options.work, FLUSH[title], secured=False)
 
     def _run(self, title, system, seconds):
         with self._target(title, system) as target:
-            call(target.client, 'producer', target.topic, BODY_BYTES, LINGER_MS[system], BATCH_BYTES, 0, 0)
-            call(target.client, 'consumer', f'reader-{target.topic}')
+            call(target.client, 'producer', target.topic, BODY_BYTES, 'random', 'plain', 0)
+            call(target.client, 'consumer', f'reader-{target.topic}', 'pull')
             os.sync()  # Otherwise this system would wait for the writes of the previous one.
             micros = call(target.client, 'steady', RATE, SKIPPED_SECONDS * 1000, round(seconds * 1000),
                           len(PERCENTILES), *(round(value * 10_000) for value in PERCENTILES),

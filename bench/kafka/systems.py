@@ -28,10 +28,9 @@ BROKER_JVM = ['-Xms1g', '-Xmx1g', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', '-X
               '-XX:InitiatingHeapOccupancyPercent=35', '-XX:+ExplicitGCInvokesConcurrent']
 # The client is faster with the throughput collector than with those options or the JVM's defaults.
 CLIENT_JVM = ['-Xms2g', '-Xmx2g', '-XX:+UseParallelGC']
-FLUSH_MS, NEVER_MS = 500, 2**63 - 1  # OrbitMQ's interval with ASYNC_FLUSH, and Kafka's default.
 SUSPENSION_MS = 3_600_000  # For timeouts that must outlast one.
-FEW_QUEUES, MANY_QUEUES = 8, 2000
-QUEUE_ROOTS = {'SimpleCQ': 'consumequeue', 'BatchCQ': 'batchconsumequeue'}
+QUEUES = 8
+CREATE_TOPIC = ['updateTopic', '-c', 'DefaultCluster', '-t', 'load', '-r', str(QUEUES), '-w', str(QUEUES)]
 
 
 def call(client, *words, seconds=0):
@@ -43,16 +42,13 @@ def call(client, *words, seconds=0):
 
 @dataclasses.dataclass
 class Target:
-    """A topic that is ready for one measurement. With replicas, `broker` is the master."""
+    """A topic that is ready for one measurement. With replicas, `broker` is the master. Without a `client`,
+    the caller connects its own to one of the addresses."""
     topic: str
-    client: Process
+    client: Process | None
     broker: Process
-    queue_directories: tuple = ()
-
-    def await_files(self):
-        """Kafka creates a queue's files with the topic, but OrbitMQ only at the checkpoint after the first
-        message. With many queues, that one-time cost would dominate a short run."""
-        until(lambda: all(map(os.path.exists, self.queue_directories)), what='all queues have files')
+    address: str = ''
+    grpc_address: str = ''
 
 
 def fetch(peers, name):
@@ -106,8 +102,8 @@ class Kafka(Suspended):
 
     def __init__(self, stack, peers, work, replicas=1):
         super().__init__(stack)
-        self.replicas, self._has_many = replicas, False
         port = free_ports(replicas + 1)
+        self.replicas, self._work, self._address = replicas, work, f'127.0.0.1:{port + 1}'
         java = [*JAVA, '-cp', f'{peers}/kafka/*:{peers}/kafka-load']
         for node in range(1, replicas + 1):
             home, listener = work / f'kafka-{node}', f'PLAINTEXT://127.0.0.1:{port + node}'
@@ -116,8 +112,8 @@ class Kafka(Suspended):
                 'listeners': f'{listener},CONTROLLER://127.0.0.1:{port}' if node == 1 else listener,
                 'controller.listener.names': 'CONTROLLER', 'controller.quorum.voters': f'1@127.0.0.1:{port}',
                 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 1, 'log.dirs': 'kafka',
-                'auto.create.topics.enable': 'false', 'log.flush.scheduler.interval.ms': FLUSH_MS,
-                # Flush from the start, and free the space of a deleted topic before the next measurement.
+                'auto.create.topics.enable': 'false',
+                # Free the space of a deleted topic before the next measurement.
                 'log.initial.task.delay.ms': 0, 'log.segment.delete.delay.ms': 50,
                 'broker.session.timeout.ms': SUSPENSION_MS,
             })
@@ -126,29 +122,24 @@ class Kafka(Suspended):
             if formatter.wait() != 0:
                 raise RuntimeError(f'cannot format the store of Kafka: {formatter.tail()}')
             self.launch('kafka', [*java, *BROKER_JVM, 'kafka.Kafka', 'kafka.properties'], home)
-        self.client = self.launch('load', [*java, *CLIENT_JVM, 'KafkaLoad', f'127.0.0.1:{port + 1}'], work,
+        self.client = self.launch('load', [*java, *CLIENT_JVM, 'KafkaLoad', self._address], work,
                                   stdin=subprocess.PIPE)
         with self.running():
             for node in range(1, replicas + 1):
                 until(lambda: is_listening(port + node), COMMAND_LIMIT_S, f'broker {node} of Kafka listens')
 
     @contextlib.contextmanager
-    def target(self, queues, options):
-        """`options` are those of the topic."""
-        reused = queues == MANY_QUEUES
-        topic = 'many' if reused else f'load{next(self.numbers)}'
+    def target(self, options):
+        """`options` are those of the topic, which is deleted afterwards, also after a failure."""
+        topic = f'load{next(self.numbers)}'
         with self.running():
-            if not (reused and self._has_many):
-                call(self.client, 'create', topic, queues, self.replicas)
-            self._has_many |= reused
-            for option in options.items():
-                call(self.client, 'set', topic, *option)
-            yield Target(topic, self.client, self.processes[0])
-            if reused:
-                # Or the next measurement would pay for it.
-                call(self.client, 'set', topic, 'flush.ms', NEVER_MS)
-            else:
+            call(self.client, 'create', topic, QUEUES, self.replicas, *itertools.chain(*options.items()))
+            try:
+                yield Target(topic, self.client, self.processes[0], self._address)
+            finally:
                 call(self.client, 'delete', topic)
+                until(lambda: not any(self._work.glob(f'kafka-*/kafka/{topic}-*')), COMMAND_LIMIT_S,
+                      'Kafka has deleted the files of the topic', interval=0.02)
 
 
 class ApacheGroup(Suspended):
@@ -184,14 +175,14 @@ class ApacheGroup(Suspended):
             return wire.send(master, 'probe', b'probe', {'WAIT': 'true'}).code == 0
 
     @contextlib.contextmanager
-    def target(self, queues):
+    def target(self):
         topic = f'load{next(self.numbers)}'
 
         def admin(*arguments):
             return security.run(self.build, 'mqadmin', *arguments, '-n', self.namesrv, '-t', topic)
 
         with self.running(), contextlib.ExitStack() as stack:
-            admin('updateTopic', '-b', self.master, '-r', str(queues), '-w', str(queues))
+            admin('updateTopic', '-b', self.master, '-r', str(QUEUES), '-w', str(QUEUES))
             eventually(lambda: admin('topicRoute'), (RuntimeError,))
             until(self._replicates, COMMAND_LIMIT_S, 'both slaves acknowledge')
             client = launch(stack, 'load', [self.build / 'bin/sdk_load', self.namesrv], self.work,
@@ -199,25 +190,20 @@ class ApacheGroup(Suspended):
             yield Target(topic, client, self.processes[0])
 
 
-def topic_command(queues):
-    return ['updateTopic', '-c', 'DefaultCluster', '-t', 'load', '-r', str(queues), '-w', str(queues)]
-
-
 @contextlib.contextmanager
-def single_broker(build, parent, queues, queue_type):
-    """Yields a Target on a new OrbitMQ broker with ASYNC_FLUSH."""
+def single_broker(build, parent, flush):
+    """Yields a Target without a client. The broker is new, because a deleted topic stays in its log."""
     with tempfile.TemporaryDirectory(dir=parent) as work, contextlib.ExitStack() as stack:
-        broker, _, namesrv = stack.enter_context(measure.standalone(build, f'{work}/store'))
+        grpc_port = free_ports(1)
+        broker, _, namesrv = stack.enter_context(
+            measure.standalone(build, f'{work}/store', flush, ('--set', f'grpcServerPort={grpc_port}')))
         stack.callback(broker.kill)  # A graceful shutdown would sync files that are about to be deleted.
-        security.run(build, 'mqadmin', *topic_command(queues), '-n', namesrv,
-                     '-a', f'+queue.type={queue_type}')
-        client = launch(stack, 'load', [build / 'bin/sdk_load', namesrv], work, stdin=subprocess.PIPE)
-        directories = tuple(f'{work}/store/{QUEUE_ROOTS[queue_type]}/load/{queue}' for queue in range(queues))
-        yield Target('load', client, broker, directories if queues == MANY_QUEUES else ())
+        security.run(build, 'mqadmin', *CREATE_TOPIC, '-n', namesrv)
+        yield Target('load', None, broker, namesrv, f'127.0.0.1:{grpc_port}')
 
 
 @contextlib.contextmanager
-def production_group(build, parent, queues, flush='SYNC_FLUSH', secured=True):
+def production_group(build, parent, flush='SYNC_FLUSH', secured=True):
     """Yields a Target on three new replicas. The defaults are those of `mqadmin initCluster`."""
     with tempfile.TemporaryDirectory(dir=parent) as work, contextlib.ExitStack() as stack:
         secrets = pathlib.Path(work, 'secrets')
@@ -255,7 +241,7 @@ def production_group(build, parent, queues, flush='SYNC_FLUSH', secured=True):
             return group['masterAddress'], group['syncStateSetEpoch']
 
         master, epoch = eventually(roles)
-        admin(*topic_command(queues))
+        admin(*CREATE_TOPIC)
         if secured:
             user, key = security.USER['ORBITMQ_ACCESS_KEY'], security.USER['ORBITMQ_SECRET_KEY']
             admin('createUser', '-c', 'DefaultCluster', '-u', user, '-p', key)
