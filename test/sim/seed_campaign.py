@@ -21,7 +21,7 @@ import tempfile
 import time
 
 # The first two combine the most features, and find the most bugs. Every other scenario has the weight 1.
-WEIGHTS = {"--features": 16, "--secured": 16, "--groups": 2, "--users": 2, "--tiered": 2, "--lite": 2,
+WEIGHTS = {"--features": 19, "--secured": 19, "--groups": 2, "--users": 2, "--tiered": 2, "--lite": 2,
            "--delivery": 2}
 POLL_SECONDS = 0.05
 PROGRESS_SECONDS = 30

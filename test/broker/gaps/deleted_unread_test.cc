@@ -73,6 +73,7 @@ TEST_F(DeletedUnreadTest, RunningGroup_CommitsPastTheGapImmediately_IsCountedOnc
 TEST_F(DeletedUnreadTest, OperatorsGroup_MessagesExpireBeforeItsFirstRead_CountsThoseSinceItsCreation) {
   BrokerOptions options = Options();
   options.initial_format_level = proto::kGroupStartFormatLevel;
+  options.serves_alone = true;
   StartWith("ab", options);
   Run(seconds(1));
   for (const char* group : {"puller", "G"}) {
