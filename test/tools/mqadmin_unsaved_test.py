@@ -25,7 +25,7 @@ class UnsavedFixture(ControllerFixture):
     def __init__(self, binaries, workdir):
         super().__init__(binaries, workdir)
         self.config = self.workdir / "broker.conf"
-        self.config.write_text("fileReservedTime = 48\n")
+        self.config.write_text("defaultQueryMaxNum = 48\n")
 
     def start(self):
         self.start_controller()
@@ -59,7 +59,7 @@ class UnsavedFixture(ControllerFixture):
 @case
 def saved_changes_are_not_reported(fixture):
     assert fixture.warnings() == []
-    fixture.update_broker("fileReservedTime", 96)
+    fixture.update_broker("defaultQueryMaxNum", 96)
     fixture.run("updateControllerConfig", "-k", "enableElectUncleanMaster", "-v", "TRUE")
     assert fixture.warnings() == []
 
@@ -89,13 +89,13 @@ def overrides_are_named(fixture):
 
 @case
 def reverted_file_is_reported_until_it_is_edited(fixture):
-    for text, restart_value in (("fileReservedTime = 48\n", "48"), ("", "72")):
+    for text, restart_value in (("defaultQueryMaxNum = 48\n", "48"), ("", "32")):
         fixture.config.write_text(text)
-        fixture.expect_warning("fileReservedTime=96", f"sets it to '{restart_value}'",
+        fixture.expect_warning("defaultQueryMaxNum=96", f"sets it to '{restart_value}'",
                                f" in {fixture.config};")
-    fixture.config.write_text("fileReservedTime = soon\n")
-    fixture.expect_warning("may fail to restart", "broker.conf:1: fileReservedTime")
-    fixture.config.write_text("fileReservedTime : 96\n")
+    fixture.config.write_text("defaultQueryMaxNum = soon\n")
+    fixture.expect_warning("may fail to restart", "broker.conf:1: defaultQueryMaxNum")
+    fixture.config.write_text("defaultQueryMaxNum : 96\n")
     assert fixture.warnings() == []
 
 

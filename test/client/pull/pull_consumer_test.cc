@@ -77,7 +77,7 @@ TEST_F(PullConsumerTest, Commit_IsUsedByNextMember_AndSurvivesBrokerRestart) {
   PullConsumer consumer = PullConsumer::Start(options).value();
   const ReceivedMessage first = Next(consumer);
   EXPECT_EQ(Next(consumer).body(), compressed);
-  EXPECT_EQ(consumer.Committed(first.queue()).value(), std::nullopt);
+  EXPECT_EQ(consumer.Committed(first.queue()).value(), 0) << "only the start is saved by itself";
   ASSERT_TRUE(consumer.Commit(first).ok());
   EXPECT_EQ(consumer.Committed(first.queue()).value(), 1);
   ASSERT_TRUE(consumer.Shutdown().ok());

@@ -83,7 +83,7 @@ TEST_F(TestBrokerTest, Start_WithTopics_HasTheNewestFormatLevelUnlessASettingKee
     admin.client.namesrv_addr = broker.namesrv_addr();
     return AdminClient::Start(admin).value().BrokerVersions().value().begin()->second.format_level;
   };
-  EXPECT_EQ(level_of({}), 2);
+  EXPECT_EQ(level_of({}), 3);
   EXPECT_EQ(level_of({.settings = {{"initialFormatLevel", "1"}}}), 1);
 }
 
