@@ -12,7 +12,7 @@ import sys
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 from fixture import CLUSTER, Fixture, main
-from harness import case, free_ports
+from harness import case, eventually, free_ports
 
 EXTEND = ("extendTopics", "-c", CLUSTER, "-bn")
 SECRET = "s3cr3t-value"
@@ -137,8 +137,13 @@ def without_a_controller_copies_groups_modes_and_attributes(fixture):
     for name, *keys in (("topics", "topicConfigTable", "ledger"), ("topics", "topicConfigTable", "bulk"),
                         ("subscriptionGroup", "subscriptionGroupTable", "offline"),
                         ("messageRequestMode", "messageRequestModeMap", "ledger")):
-        old, added = (fixture.table(broker, name)[keys[0]][keys[1]] for broker in ("broker-a", "broker-c"))
-        assert old == added, (old, added)
+        def compare(name=name, keys=keys):
+            old, added = (fixture.table(at, name)[keys[0]][keys[1]] for at in ("broker-a", "broker-c"))
+            for entry in (old, added):
+                entry.get("orbitmqStart", {}).pop("logEnd", None)  # Each replica group has its own log.
+            assert old == added, (old, added)
+
+        eventually(compare)  # The broker adopts a group's start in the background.
     # A run that was interrupted before its last step.
     fixture.run("updateOrderConf", "-t", "ledger", "-m", "put", "-v", "broker-a:8")
     fixture.run(*EXTEND, "broker-c", "-t", "ledger,bulk")
