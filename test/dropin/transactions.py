@@ -95,9 +95,13 @@ class OpenTransactions:
     def check_delivered(self, broker):
         """Checks that consumers see each committed message exactly once."""
         with broker.connect() as connection:
-            wire.await_dispatch(connection)
-            keys = [record['properties']['UNIQ_KEY'] for record in read(connection, TOPIC)]
-        times = collections.Counter(keys)
+            def delivered():
+                wire.await_dispatch(connection)
+                return [record['properties']['UNIQ_KEY'] for record in read(connection, TOPIC)]
+
+            # A commit is acknowledged before its flush, and visible only afterwards.
+            until(lambda: self._committed <= set(delivered()), 20, 'the committed messages are visible')
+            times = collections.Counter(delivered())
         check(set(times) == self._committed, 'the delivered messages differ from the committed ones',
               'missing: %s' % sorted(self._committed - set(times)),
               'unexpected: %s' % sorted(set(times) - self._committed))
