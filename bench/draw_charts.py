@@ -25,20 +25,17 @@ except ImportError:
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/performance.md"
 KAFKA_PAGE = ROOT / "docs/reference/kafka-performance.md"
-COLOURS = {"OrbitMQ": "#1f6feb", "OrbitMQ, batch topic": "#79b8ff", "Apache": "#8c959f", "Kafka": "#8c959f",
+COLOURS = {"OrbitMQ": "#1f6feb", "OrbitMQ, no sync": "#79b8ff", "Apache": "#8c959f",
            "Kafka, no sync": "#8c959f", "Kafka, sync": "#57606a"}
 CURVE_COLOURS = {"OrbitMQ": COLOURS["OrbitMQ"], "Kafka": "#57606a", "Apache RocketMQ": "#d97706"}
-# File name -> the rows that it shows, by the beginning of their first cell. A tuple lists alternatives.
+# File name -> the rows that it shows, by the beginning of their first cell.
 CHARTS = {
     "summary.svg": ["Send, async flush (", "Send, sync flush (", "Pull (", "Send p99 at 20,000",
                     "Memory under load"],
     "throughput.svg": ["Send, async flush (", "Send, sync flush (", "Transactions (", "Pull (",
                        "Pop, one ack per message (", "Pop, one ack per batch ("],
-    "kafka.svg": [("Sending 100 B (", "Sending 100 B, default options ("),
-                  ("Sending 1 KiB (", "Sending 100 B, batched ("),
-                  ("Sending 8 KiB (", "Sending 1 KiB, batched ("),
-                  ("Reading 100 B (", "Reading 100 B, batched ("),
-                  ("Reading 1 KiB (", "Reading 1 KiB, batched (")],
+    "kafka.svg": ["Sending 100 B (", "Sending 1 KiB (", "Sending 8 KiB (", "Sending 1 KiB, blocking (",
+                  "Reading 100 B (", "Reading 1 KiB ("],
 }
 SOAK_PANELS = {"memory_mib": "Memory without mapped files (MiB)", "descriptors": "File descriptors",
                "threads": "Threads", "files": "Files and directories", "disk_mib": "Disk space (MiB)",

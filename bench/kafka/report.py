@@ -9,6 +9,7 @@ from rows import KAFKA, KAFKA_SYNCED, ROWS
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = ROOT / 'docs/reference/kafka-performance.md'
+STEADY_PAGE = ROOT / 'docs/reference/replicated-latency.md'
 SCALING_ROWS = ('send-100b', 'send-unique-key', 'send-1kib', 'send-blocking-32', 'send-cluster')
 
 
@@ -137,12 +138,12 @@ def tables(pairs, results):
     }
 
 
-def update_page(new_tables):
+def update_page(page, new_tables):
     """Replaces the first table after each heading. A missing section is added before the method."""
-    text = PAGE.read_text()
+    text = page.read_text()
     for heading, table in new_tables.items():
         if f'# {heading}\n' not in text:
             text = text.replace('\n## Method\n', f'\n## {heading}\n\n{table}\n## Method\n')
         old = re.compile(r'(?m)(^\|.*\n)+').search(text, text.index(f'# {heading}\n'))
         text = text[:old.start()] + table + text[old.end():]
-    PAGE.write_text(text)
+    page.write_text(text)

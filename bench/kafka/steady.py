@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """bench/compare_kafka --steady: the latency of three replicas at a fixed rate, with a consumer at the tail.
 
-docs/reference/kafka-performance.md describes the method, which follows the OpenMessaging Benchmark.
+docs/reference/replicated-latency.md describes the method, which follows the OpenMessaging Benchmark.
 """
 
 import itertools
