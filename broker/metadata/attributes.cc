@@ -9,6 +9,7 @@
 #include "common/base/strings.h"
 #include "common/message/limits.h"
 #include "common/message/names.h"
+#include "common/message/percent_encoding.h"
 #include "remoting/protocol/bodies/groups/filter_hold.h"
 #include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
@@ -185,15 +186,7 @@ std::string NamespaceOf(const Attributes& of_topic) {
 }
 
 std::string NamespaceValueOf(std::string_view client_namespace) {
-  std::string value;
-  for (const char& byte : client_namespace) {
-    if (IsPlainNamespaceByte(byte)) {
-      value.push_back(byte);
-    } else {
-      StrAppend(value, '%', ToHex(std::string_view(&byte, 1)));
-    }
-  }
-  return value;
+  return PercentEncode(client_namespace, IsPlainNamespaceByte);
 }
 
 Status CheckNamespaceValue(std::string_view value) {

@@ -13,6 +13,7 @@
 #include "client/runtime/instance_settings.h"
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
+#include "common/message/percent_encoding.h"
 
 namespace orbitmq::client {
 namespace {
@@ -23,17 +24,7 @@ constexpr int kLockAttemptsMax = 3000;
 
 // Percent-encodes everything that has a meaning in a path or separates the parts of a name.
 std::string PathSafe(std::string_view name) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string safe;
-  for (const char c : name) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte > ' ' && byte < 0x7F && c != '/' && c != '%' && c != '@') {
-      safe += c;
-    } else {
-      safe += {'%', kDigits[byte / 16], kDigits[byte % 16]};
-    }
-  }
-  return safe;
+  return PercentEncode(name, [](char c) { return c > ' ' && c < 0x7F && c != '/' && c != '%' && c != '@'; });
 }
 
 // librocketmq passes its instance name as the unit name.
