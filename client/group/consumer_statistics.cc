@@ -48,17 +48,22 @@ void CollectStatistics(GroupMember& member, GroupConsumer& consumer, Completion<
     statistics.queues[index].buffered_messages = queue->window().count();
     const auto broker = instance.routes().FindReplica(name.broker_name, kMasterId);
     if (!broker) continue;
-    proto::Command request =
-        proto::MakeRequest(proto::RequestCode::kGetMaxOffset,
-                           proto::GetMaxOffsetRequestHeader{.topic = name.topic, .queue_id = name.queue_id});
-    request.ext.Set(proto::kLagQueryField, "true");
     Completion<int64_t> record = [progress, index](const Result<int64_t>& end) {
       QueueStatistics& entry = progress->statistics.queues[index];
       if (end.ok()) entry.lag = std::max(*end, *entry.offset) - *entry.offset;
     };
-    instance.rpc().Call(broker->endpoint, std::move(request), instance.options().request_timeout,
-                        net::ExpectField(&proto::GetMaxOffsetResponseHeader::offset, std::move(record)));
+    ObserveQueueEnd(instance, broker->endpoint, name, std::move(record));
   }
+}
+
+void ObserveQueueEnd(ClientInstance& instance, const Endpoint& broker, const MessageQueue& queue,
+                     Completion<int64_t> done) {
+  proto::Command request =
+      proto::MakeRequest(proto::RequestCode::kGetMaxOffset,
+                         proto::GetMaxOffsetRequestHeader{.topic = queue.topic, .queue_id = queue.queue_id});
+  request.ext.Set(proto::kLagQueryField, "true");
+  instance.rpc().Call(broker, std::move(request), instance.options().request_timeout,
+                      net::ExpectField(&proto::GetMaxOffsetResponseHeader::offset, std::move(done)));
 }
 
 }  // namespace orbitmq::client

@@ -11,4 +11,8 @@ namespace orbitmq::client {
 // Threads: call on the loop, where `done` also runs.
 void CollectStatistics(GroupMember& member, GroupConsumer& consumer, Completion<ConsumerStatistics> done);
 
+// Asks for the end of a queue, and tells the broker that no seek follows (proto::kLagQueryField).
+void ObserveQueueEnd(ClientInstance& instance, const Endpoint& broker, const MessageQueue& queue,
+                     Completion<int64_t> done);
+
 }  // namespace orbitmq::client

@@ -42,7 +42,7 @@ void PersistEach(const std::vector<QueuePtr>& queues, Completion<Done> done) {
 }
 
 Async<Done> CheckNotPastEnd(GroupMember& member, MessageQueue queue, int64_t offset) {
-  const Result<OffsetRange> range = co_await FetchOffsetRange(member, queue);
+  const Result<OffsetRange> range = co_await FetchOffsetRange(member, queue, RangeUse::kMove);
   if (!range.ok()) co_return CommitError(queue, range.status());
   if (offset <= range->end) co_return Done{};
   co_return Status(
@@ -378,7 +378,7 @@ void PullConsumerCore::Queues(const std::string& topic, Completion<std::vector<M
 }
 
 void PullConsumerCore::Offsets(const MessageQueue& queue, Completion<OffsetRange> done) {
-  Run(FetchOffsetRange(member_, queue), std::move(done));
+  Run(FetchOffsetRange(member_, queue, RangeUse::kReport), std::move(done));
 }
 
 void PullConsumerCore::Committed(const MessageQueue& queue, Completion<std::optional<int64_t>> done) {

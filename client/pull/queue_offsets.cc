@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/group/consumer_statistics.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 
@@ -51,7 +52,7 @@ Async<Endpoint> FindQueueBroker(GroupMember& member, MessageQueue queue) {
                                                  "; call Queues() to list the readable queues"));
 }
 
-Async<OffsetRange> FetchOffsetRange(GroupMember& member, MessageQueue queue) {
+Async<OffsetRange> FetchOffsetRange(GroupMember& member, MessageQueue queue, RangeUse use) {
   const Result<Endpoint> broker = co_await FindQueueBroker(member, queue);
   if (!broker.ok()) co_return broker.status();
   const Result<int64_t> begin = co_await AwaitWhileRunning<int64_t>(member, [&](auto done) {
@@ -60,6 +61,7 @@ Async<OffsetRange> FetchOffsetRange(GroupMember& member, MessageQueue queue) {
   });
   if (!begin.ok()) co_return begin.status();
   const Result<int64_t> end = co_await AwaitWhileRunning<int64_t>(member, [&](auto done) {
+    if (use == RangeUse::kReport) return ObserveQueueEnd(member.instance(), *broker, queue, std::move(done));
     member.instance().broker().GetMaxOffset(*broker, queue.topic, queue.queue_id, RequestTimeoutOf(member),
                                             std::move(done));
   });
@@ -88,7 +90,7 @@ Async<std::optional<int64_t>> FetchCommittedOffset(GroupMember& member, MessageQ
 
 Async<int64_t> ResolveSeekTarget(GroupMember& member, MessageQueue queue, SeekTarget target) {
   if (!std::holds_alternative<WallTime>(target)) {
-    const Result<OffsetRange> range = co_await FetchOffsetRange(member, queue);
+    const Result<OffsetRange> range = co_await FetchOffsetRange(member, queue, RangeUse::kMove);
     if (!range.ok()) co_return range.status();
     co_return OffsetIn(queue, *range, target);
   }

@@ -34,7 +34,9 @@ Async<T> AwaitWhileRunning(GroupMember& member, Begin start) {
 Async<std::vector<MessageQueue>> FetchReadableQueues(GroupMember& member, std::string topic);
 // Returns kNotFound if the route has no such readable queue.
 Async<Endpoint> FindQueueBroker(GroupMember& member, MessageQueue queue);
-Async<OffsetRange> FetchOffsetRange(GroupMember& member, MessageQueue queue);
+// After a query for kMove, the broker accepts any offset in the range from this client, even a stale one.
+enum class RangeUse : uint8_t { kReport, kMove };
+Async<OffsetRange> FetchOffsetRange(GroupMember& member, MessageQueue queue, RangeUse use);
 Async<std::optional<int64_t>> FetchCommittedOffset(GroupMember& member, MessageQueue queue);
 // Returns kInvalidArgument for an offset outside the queue's range.
 Async<int64_t> ResolveSeekTarget(GroupMember& member, MessageQueue queue, SeekTarget target);

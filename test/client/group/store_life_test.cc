@@ -122,6 +122,7 @@ TEST_F(StoreLifeTest, PausedConsumer_AsksForItsLag_NeitherCommitsNorResumesAtIts
   Pull({.group = "readers", .max = 1});  // Creates the group.
   Run(seconds(120));
   EXPECT_TRUE(Await<ConsumerStatistics>([&](auto done) { consumer.Statistics(done); }).ok());
+  EXPECT_EQ(Await<OffsetRange>([&](auto done) { consumer.Offsets(queue_, done); }).value().end, 20);
   EXPECT_EQ(CommittedOffset("T", 0, "readers"), 0);
   ASSERT_TRUE(consumer.Resume({queue_}).ok());
   Run(seconds(1));
