@@ -181,6 +181,7 @@ orbitmq_module(NAME broker
     admin/topic_retention_sync.cc
     admin/user_admin.cc
     elected_durability/topic_commands.cc
+    failover/carried_fences.cc
     failover/cluster_tables.cc
     failover/controller_link.cc
     failover/elected_role.cc

@@ -58,6 +58,7 @@ ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
                  [this](const Endpoint& nameserver, Completion<Done> allowed) {
                    initial_level.BeforeRegistration(
                        [this, nameserver, allowed = std::move(allowed)]() mutable {
+                         role.carried_fences().SaveIfAllowed();
                          policy->MayRegister(nameserver, std::move(allowed));
                        });
                  }}),

@@ -65,7 +65,11 @@ bool HasReplicated(const ReplicaDependencies& deps) {
 }
 
 RoleMachine::RoleMachine(const ReplicaDependencies& deps)
-    : deps_(deps), state_(InitialState(deps)), log_unverified_(!HasReplicated(deps)) {
+    : deps_(deps),
+      state_(InitialState(deps)),
+      log_unverified_(!HasReplicated(deps)),
+      was_alone_(log_unverified_.load()),
+      carried_fences_(deps) {
   deps_.role_view.state_.store(ViewStateOf(state_));
 }
 
@@ -141,7 +145,11 @@ Status RoleMachine::FenceOffsets() {
 void RoleMachine::BecomeMaster() {
   ORBITMQ_CHECK(deps_.options.Get()->broker_role != BrokerRole::kSlave, "only a promoted broker leads");
   using enum OffsetFences::Log;
-  deps_.offsets.fences().BeginServing(deps_.store, log_unverified_.exchange(false) ? kUnverified : kComplete);
+  const OffsetFences::Log log = log_unverified_.exchange(false) ? kUnverified : kComplete;
+  const bool carries = was_alone_ && log == kUnverified;
+  if (!carries) carried_fences_.End();
+  deps_.offsets.fences().BeginServing(deps_.store, log,
+                                      carries ? carried_fences_.Begin() : OffsetFences::Earlier{});
   deps_.services.SetActive(true);
   TransitionTo(RoleState::kMaster);
 }

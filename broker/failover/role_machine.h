@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "broker/failover/carried_fences.h"
 #include "broker/failover/replica_dependencies.h"
 #include "common/env/async.h"
 
@@ -75,6 +76,7 @@ class RoleMachine final {
   Status FenceOffsets();
   // Call if the log had lost records that another replica still had. It may have lost more.
   void DistrustLog() { log_unverified_.store(true); }
+  CarriedFences& carried_fences() { return carried_fences_; }
   // Returns to kSlave after the store failed to become the leader.
   void AbortPromotion() { TransitionTo(RoleState::kSlave); }
   // Enters kMaster: starts the master services and accepts sends.
@@ -106,6 +108,8 @@ class RoleMachine final {
   // No other replica vouches for the log, so the next BecomeMaster takes provisional fences. They would be
   // wrong after an ordinary restart or failover of a replica, because slaves give out offsets too.
   std::atomic<bool> log_unverified_;
+  const bool was_alone_;  // At startup, the log had never been replicated.
+  CarriedFences carried_fences_;
   std::atomic<bool> changing_{false};
   std::atomic<bool> stopping_{false};
 };

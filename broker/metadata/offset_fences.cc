@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/metadata/offset_copies.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
@@ -23,12 +24,13 @@ uint64_t ReportKeyOf(const OffsetKey& key, uint64_t connection) {
 
 // The kinds of entries in OffsetFences::facts_. A value is 0 at first, and only grows.
 enum class Fact : uint8_t {
-  kFence,              // Of a queue.
-  kGivenToGroup,       // The highest offset in a queue.
-  kGivenToConnection,  // Likewise.
-  kConnection,         // How often a group's fence was reported to it, up to kPassed; or kPassedAsMember.
+  kFence,                    // Of a queue, or a later one for a group that has read it in an earlier run.
+  kGivenToGroup,             // The highest offset in a queue.
+  kGivenToConnection,        // Likewise.
+  kLowestGivenToConnection,  // As the distance from INT64_MAX.
+  kConnection,  // How often a group's fence was reported to it, up to kPassed; or kPassedAsMember.
   kMemberPassed,
-  kTopicWentBack,  // A consumer has shown an offset that this master has not given out.
+  kTopicWentBack,  // When a consumer showed an offset that this master has not given out; monotonic seconds.
 };
 constexpr int64_t kPassed = OffsetFences::kReportsMax;
 constexpr int64_t kPassedAsMember = kPassed + 1;
@@ -136,15 +138,27 @@ void OffsetFences::RemoveTopic(std::string_view topic) {
   queue_ends_.erase(std::string(topic));
 }
 
-void OffsetFences::BeginServing(store::MessageStore& store, Log log) {
+void OffsetFences::BeginServing(store::MessageStore& store, Log log, const Earlier& earlier) {
   const bool was_set = awaits_serving_.exchange(false);
   DropProvisionalFences();
   if ((was_set || log == Log::kUnverified) && !BugInjected(Bug::kOffsetOutlivesStore)) {
     std::unordered_map<uint64_t, int64_t> ends;
-    for (const QueueKey& queue : store.Queues()) {
-      if (IsLiteQueue(queue.topic)) continue;
-      ends[KeyOf(Fact::kFence, {{}, queue.topic, queue.queue_id})] =
-          store.Range(queue).value_or(store::OffsetRange{}).max.value;
+    const auto take = [&](const OffsetKey& key, int64_t at_most) {
+      const auto range = store.Range({std::string(key.topic), key.queue_id});
+      ends[KeyOf(Fact::kFence, key)] = std::min(at_most, range.value_or(store::OffsetRange{}).max.value);
+    };
+    if (earlier.ends) {
+      for (const auto& [topic, queues] : *earlier.ends) {
+        for (const auto& [id, end] : queues) take({{}, topic, id}, end);
+      }
+    } else {
+      for (const QueueKey& queue : store.Queues()) {
+        if (!IsLiteQueue(queue.topic)) take({{}, queue.topic, queue.queue_id}, INT64_MAX);
+      }
+    }
+    for (const auto& [name, queues] : earlier.readers) {
+      const auto [topic, group] = SplitKey(name);
+      for (const auto& [id, unused] : queues) take({group, topic, id}, INT64_MAX);
     }
     const MutexLock lock(mutex_);
     facts_ = std::move(ends);
@@ -260,65 +274,108 @@ std::optional<int64_t> OffsetFences::CheckProvisionalFence(const OffsetKey& key,
   const uint64_t connection = KeyOf(Fact::kConnection, key, consumer.connection);
   if (const MutexLock lock(mutex_); Recall(connection) == kPassedAsMember) return std::nullopt;
   if (!CanBeFenced(key.group, key.topic)) return std::nullopt;
-  if (!consumer.follows_broker) {
-    // An application that chooses where to pull may also choose what to commit.
-    const MutexLock lock(mutex_);
-    if (use != Use::kCommit) Remember(connection, kPassed);
-    return std::nullopt;
-  }
+  if (!consumer.follows_broker) return CheckChosenOffset(key, offset, use, consumer, queues);
   const std::optional<Member> member = consumer.find_member();
   const auto [min, max] = queues.Range({std::string(key.topic), key.queue_id}).value_or(store::OffsetRange{});
   const QueuePosition position = table_.Find(key).value_or(QueuePosition{});
   const int64_t committed = member && member->broadcasts ? 0 : position.committed.get().value_or(0);
-  const OffsetKey queue{{}, key.topic, key.queue_id};
   const uint64_t went_back = KeyOf(Fact::kTopicWentBack, {{}, key.topic, 0});
 
-  std::optional<int64_t> fence;
+  int64_t fence = 0;
+  bool passes = false;
   {
     const MutexLock lock(mutex_);
     if (!provisional_.load()) return std::nullopt;
-    fence = std::max({Recall(KeyOf(Fact::kFence, queue)), min.value, committed});
-    bool passes =
-        offset <= std::max(*fence, Recall(KeyOf(Fact::kGivenToConnection, queue, consumer.connection))) ||
-        Recall(connection) >= kPassed ||
-        (member && Recall(KeyOf(Fact::kMemberPassed, key, member->identity)) != 0);
+    fence = std::max({ProvisionalFenceOf(key), min.value, committed});
+    passes = offset <= fence || WasGiven(key, consumer.connection, offset) || Recall(connection) >= kPassed ||
+             (member && Recall(KeyOf(Fact::kMemberPassed, key, member->identity)) != 0);
     if (!passes && offset <= Recall(KeyOf(Fact::kGivenToGroup, key))) {
       // It may have reconnected, or be another member that returns late. Its heartbeat will tell.
       if (!member) return std::nullopt;
       passes = Recall(went_back) == 0;
     }
-    if (passes && use != Use::kCommit) {
-      Remember(KeyOf(Fact::kGivenToGroup, key), std::min(offset, max.value));
+    if (passes && use == Use::kCommit) return std::nullopt;
+    if (passes) {
       Remember(connection, member ? kPassedAsMember : kPassed);
       if (member) Remember(KeyOf(Fact::kMemberPassed, key, member->identity), 1);
+    } else {
+      // The SDK checks for a reset with pulls that do not wait, and ignores other responses to them.
+      if (use == Use::kWaitingPull) Remember(connection, Recall(connection) + 1);
+      fence = std::min(fence, max.value);
+      if (Recall(went_back) != 0) return fence;
+      Remember(went_back, MonotonicSeconds(env_.clock().Monotonic()) + 1);
     }
-    if (passes) return std::nullopt;
-    // The SDK checks for a reset with pulls that do not wait, and ignores other responses to them.
-    if (use == Use::kWaitingPull) Remember(connection, Recall(connection) + 1);
-    fence = std::min(*fence, max.value);
-    if (Recall(went_back) != 0) return fence;
-    Remember(went_back, 1);
   }
+  if (passes) {
+    RecordGiven(key, std::min(offset, max.value));
+    return std::nullopt;
+  }
+  if (observer_.on_went_back) observer_.on_went_back(key.topic);
   env_.log().Warn(
       "a consumer has an offset that this store never gave out; the store may have been emptied "
       "or restored, so the topic's consumers go back to its new messages",
-      {{"group", key.group}, {"topic", key.topic}, {"offset", offset}, {"fence", *fence}});
+      {{"group", key.group}, {"topic", key.topic}, {"offset", offset}, {"fence", fence}});
   return fence;
+}
+
+// Such an offset may be a seek, so it needs evidence: it is beyond the end of the queue, or another consumer
+// has just shown that the topic went back. Tools that browse a queue neither wait nor join the group.
+std::optional<int64_t> OffsetFences::CheckChosenOffset(const OffsetKey& key, int64_t offset, Use use,
+                                                       const Consumer& consumer, store::QueueReader& queues) {
+  // An application that chooses where to pull may also choose what to commit.
+  if (use == Use::kCommit) return std::nullopt;
+  const uint64_t connection = KeyOf(Fact::kConnection, key, consumer.connection);
+  if (const MutexLock lock(mutex_); Recall(connection) >= kPassed) return std::nullopt;
+  const bool consumes = use == Use::kWaitingPull || consumer.find_member();
+  const auto [min, max] = queues.Range({std::string(key.topic), key.queue_id}).value_or(store::OffsetRange{});
+  const int64_t committed = table_.Find(key).value_or(QueuePosition{}).committed.get().value_or(0);
+  const uint32_t now_s = MonotonicSeconds(env_.clock().Monotonic());
+
+  const MutexLock lock(mutex_);
+  const int64_t went_back_s = Recall(KeyOf(Fact::kTopicWentBack, {{}, key.topic, 0}));
+  const bool evident =
+      offset > max.value || (went_back_s != 0 && std::chrono::seconds(now_s - went_back_s) < kReturnPeriod);
+  const int64_t fence = std::min(std::max({ProvisionalFenceOf(key), min.value, committed}), max.value);
+  const bool stops = provisional_.load() && consumes && evident && offset > fence &&
+                     Recall(KeyOf(Fact::kGivenToGroup, key)) == 0 &&
+                     !WasGiven(key, consumer.connection, offset);
+  Remember(connection, stops ? Recall(connection) + 1 : kPassed);
+  return stops ? std::optional(fence) : std::nullopt;
+}
+
+int64_t OffsetFences::ProvisionalFenceOf(const OffsetKey& key) const {
+  return std::max(Recall(KeyOf(Fact::kFence, {{}, key.topic, key.queue_id})),
+                  Recall(KeyOf(Fact::kFence, key)));
+}
+
+bool OffsetFences::WasGiven(const OffsetKey& key, uint64_t connection, int64_t offset) const {
+  const OffsetKey queue{{}, key.topic, key.queue_id};
+  return offset <= Recall(KeyOf(Fact::kGivenToConnection, queue, connection)) &&
+         offset >= INT64_MAX - Recall(KeyOf(Fact::kLowestGivenToConnection, queue, connection));
 }
 
 void OffsetFences::RecordGiven(const OffsetKey& key, int64_t offset) {
   if (offset <= 0 || !provisional_.load() || !CanBeFenced(key.group, key.topic)) return;
   const uint64_t fact = KeyOf(Fact::kGivenToGroup, key);
-  const MutexLock lock(mutex_);
-  Remember(fact, offset);
+  {
+    const MutexLock lock(mutex_);
+    const bool known = Recall(fact) != 0;
+    Remember(fact, offset);
+    if (known) return;
+  }
+  if (observer_.on_new_reader) observer_.on_new_reader(key);
 }
 
-void OffsetFences::RecordGiven(const QueueKey& queue, uint64_t connection, int64_t offset) {
+void OffsetFences::RecordGiven(const QueueKey& queue, uint64_t connection, Given given, int64_t offset) {
   if (!provisional_.load()) return;
   const OffsetKey key{{}, queue.topic, queue.queue_id};
   const MutexLock lock(mutex_);
-  if (offset > Recall(KeyOf(Fact::kFence, key)))
+  if (given != Given::kQueueStart) {
+    if (offset <= Recall(KeyOf(Fact::kFence, key))) return;
     Remember(KeyOf(Fact::kGivenToConnection, key, connection), offset);
+  }
+  const int64_t lowest = given == Given::kQueueEnd ? offset : 0;
+  Remember(KeyOf(Fact::kLowestGivenToConnection, key, connection), INT64_MAX - lowest);
 }
 
 int64_t OffsetFences::Recall(uint64_t fact) const {

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "broker/metadata/offset_table.h"
 #include "common/env/env.h"
@@ -25,8 +26,8 @@ namespace orbitmq::broker {
 // so each queue has a fence for them during the master's first kReturnPeriod.
 //
 // An empty directory or a snapshot does not show that messages are missing. A master therefore also has
-// provisional fences, in memory, where the queues ended when it began to serve. They stop only a consumer
-// whose offset this master cannot have given out, and so leave new groups, seeks and reconnections alone.
+// provisional fences, where the queues ended when it began to serve. They stop only a consumer whose offset
+// this master cannot have given out, and so leave new groups, seeks and reconnections alone.
 //
 // Threads: any; one leaf lock.
 class OffsetFences final {
@@ -64,7 +65,19 @@ class OffsetFences final {
   // Call when the broker opens to clients as the master. Starts the return period after Set. Takes the
   // provisional fences after Set, and if nothing shows that the log has all that consumers have read.
   enum class Log : bool { kComplete, kUnverified };
-  void BeginServing(store::MessageStore& store, Log log);
+  // The provisional fences of an earlier run. They stay where they are for the groups that have not read
+  // from the queue since.
+  struct Earlier {
+    std::optional<std::map<std::string, proto::QueueOffsetMap>> ends{};  // By topic.
+    std::map<std::string, proto::QueueOffsetMap> readers{};              // By "topic@group"; without values.
+  };
+  void BeginServing(store::MessageStore& store, Log log, const Earlier& earlier);
+  // Called without a lock, once for each event since BeginServing. Set the observer before that.
+  struct Observer {
+    std::function<void(const OffsetKey&)> on_new_reader;       // The group has got an offset in this queue.
+    std::function<void(std::string_view topic)> on_went_back;  // A consumer's offset has shown it.
+  };
+  void SetObserver(Observer observer) { observer_ = std::move(observer); }
   // Call when the broker becomes a slave.
   void DropProvisionalFences();
 
@@ -75,8 +88,8 @@ class OffsetFences final {
   };
   struct Consumer {
     uint64_t connection = 0;
-    // The offset comes from a broker. Otherwise the application may have chosen it, and no provisional fence
-    // applies.
+    // The offset comes from a broker. Otherwise the application may have chosen it, and a provisional fence
+    // applies only with other evidence that the store went back.
     bool follows_broker = false;
     std::function<std::optional<Member>()> find_member;
   };
@@ -92,9 +105,12 @@ class OffsetFences final {
   // Returns the fence if the pull must go back.
   std::optional<int64_t> CheckPull(const OffsetKey& key, const Pull& pull, const Consumer& consumer,
                                    store::QueueReader& queues);
-  // Call with each offset that a response gives out: to a group, or to a connection that names no group.
+  // Call with each offset that a response gives out to a group.
   void RecordGiven(const OffsetKey& key, int64_t offset);
-  void RecordGiven(const QueueKey& queue, uint64_t connection, int64_t offset);
+  // The same for a request that names no group. The connection may then pull from the offsets that it was
+  // given, and between them: a seek asks for both ends of the queue, but a lag monitor only for one.
+  enum class Given : uint8_t { kQueueStart, kQueueEnd, kUpperBound };
+  void RecordGiven(const QueueKey& queue, uint64_t connection, Given given, int64_t offset);
 
  private:
   // A consumer's request to pull from an offset or to commit it.
@@ -103,6 +119,10 @@ class OffsetFences final {
                                          store::QueueReader& queues);
   std::optional<int64_t> CheckProvisionalFence(const OffsetKey& key, int64_t offset, Use use,
                                                const Consumer& consumer, store::QueueReader& queues);
+  std::optional<int64_t> CheckChosenOffset(const OffsetKey& key, int64_t offset, Use use,
+                                           const Consumer& consumer, store::QueueReader& queues);
+  int64_t ProvisionalFenceOf(const OffsetKey& key) const ORBITMQ_REQUIRES(mutex_);
+  bool WasGiven(const OffsetKey& key, uint64_t connection, int64_t offset) const ORBITMQ_REQUIRES(mutex_);
   int64_t Recall(uint64_t fact) const ORBITMQ_REQUIRES(mutex_);
   void Remember(uint64_t fact, int64_t at_least) ORBITMQ_REQUIRES(mutex_);
   void StartReturnPeriod();
@@ -114,6 +134,7 @@ class OffsetFences final {
   Env& env_;
   OffsetTable& table_;
   const std::function<void(const OffsetKey&)> on_change_;
+  Observer observer_;
   std::atomic<bool> used_{false};  // Spares pulls the lookups on a broker that has never had a fence.
   std::atomic<bool> awaits_serving_{false};
   std::atomic<int64_t> until_ms_{0};  // Also identifies the latest set of fences.

@@ -264,7 +264,7 @@ void OffsetHandler::SearchByTime(net::ServerRequest request) {
                 request = std::move(request)](const Result<QueueOffset>& offset) mutable {
     if (!offset.ok())
       return ReplyError(request, ResponseCode::kServiceNotAvailable, std::string(offset.status().text()));
-    fences.RecordGiven(queue, request.peer()->id(), offset->value);
+    fences.RecordGiven(queue, request.peer()->id(), OffsetFences::Given::kUpperBound, offset->value);
     ReplyHeader(request, proto::SearchOffsetResponseHeader{.offset = offset->value});
   };
   deps_.store.archive().OffsetAtTime(queue, FromEpochMillis(header->timestamp), boundary, std::move(reply));
@@ -277,16 +277,19 @@ void OffsetHandler::GetMaxOffset(net::ServerRequest request) {
   const int64_t end = deps_.store.Range(queue).value_or(store::OffsetRange{}).max.value;
   if (request.command().Ext(proto::kLagQueryField))
     return ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = end});
-  const auto start = first_offsets_.TakeSubstituteForEnd(queue, request.peer()->id());
-  deps_.offsets.fences().RecordGiven(queue, request.peer()->id(), end);
-  ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = start.value_or(end)});
+  const uint64_t connection = request.peer()->id();
+  const int64_t offset = first_offsets_.TakeSubstituteForEnd(queue, connection).value_or(end);
+  deps_.offsets.fences().RecordGiven(queue, connection, OffsetFences::Given::kQueueEnd, offset);
+  ReplyHeader(request, proto::GetMaxOffsetResponseHeader{.offset = offset});
 }
 
 void OffsetHandler::GetMinOffset(net::ServerRequest request) {
   const auto header = HeaderOrReply<proto::GetMinOffsetRequestHeader>(request);
   if (!header) return;
-  const auto range = deps_.store.Range(QueueKey{header->topic, header->queue_id});
+  const QueueKey queue{header->topic, header->queue_id};
+  const auto range = deps_.store.Range(queue);
   int64_t offset = range ? range->min.value : 0;
+  deps_.offsets.fences().RecordGiven(queue, request.peer()->id(), OffsetFences::Given::kQueueStart, offset);
   // Apache's broker returns -1 for a BatchCQ queue that has never held a message
   // (test/interop/suite_batches.py).
   if (!range || range->max.value == 0) {

@@ -50,9 +50,16 @@ bool SplitsBatches(const proto::CommandView& request) {
 
 // Push and lite pull consumers get their offsets from the broker. Tools and applications that choose their
 // own have no heartbeat to register a subscription, or do not rely on it.
-bool FollowsBroker(const proto::CommandView& request, int32_t sys_flag) {
-  return (sys_flag & pull_flag::kSubscription) == 0 || (sys_flag & pull_flag::kLitePull) != 0 ||
-         request.code == proto::RequestCode::kLitePullMessage;
+bool FollowsBroker(const proto::CommandView& request, const proto::PullMessageRequestHeaderView& header) {
+  const auto has = [&header](int32_t flag) { return (header.sys_flag & flag) != 0; };
+  if (!has(pull_flag::kSubscription) || has(pull_flag::kLitePull) ||
+      request.code == proto::RequestCode::kLitePullMessage) {
+    return true;
+  }
+  // Some push consumers send their subscription too. Only they commit in a pull, or give a tag filter a
+  // version.
+  const bool versioned = IsTagExpression(header.expression_type) && header.sub_version.value_or(0) > 0;
+  return has(pull_flag::kSuspend) && (has(pull_flag::kCommitOffset) || versioned);
 }
 
 // The records of a batch are adjacent in the log. The connection would copy small pieces, but not their
@@ -174,7 +181,7 @@ void PullHandler::Handle(net::ServerRequest request) {
     return RespondWithReset(std::move(job), *reset);
   OffsetFences& fences = deps_.offsets.fences();
   const FencedConsumer sender{deps_.clients, key, job.read.peer};
-  const OffsetFences::Consumer consumer{job.read.peer, FollowsBroker(job.request.command(), header.sys_flag),
+  const OffsetFences::Consumer consumer{job.read.peer, FollowsBroker(job.request.command(), header),
                                         std::cref(sender)};
   if (commit) {
     const int64_t offset = fences.LimitCommit(key, *commit, consumer, deps_.queues);

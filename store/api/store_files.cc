@@ -76,6 +76,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kArchiveRestored, "orbitmq/archive_restored", kKeep, kOmit, kReplace, kNone},
     {kEndedTransactions, "orbitmq/ended_transactions.json", kKeep, kBeforeLog, kReplace, kJson},
     {kFilterDisagreements, "orbitmq/filter_disagreements", kKeep, kBeforeLog, kReplace, kNone},
+    {kProvisionalFences, "orbitmq/provisional_fences", kKeep, kOmit, kReplace, kNone},
     {kTailBackups, "orbitmq/cut/", kKeep, kOmitButWatch, kReplace, kNone},
     {kRepairBackups, "orbitmq/repair-*", kKeep, kOmit, kReplace, kNone},
     {kRepairHistory, "orbitmq/repairs", kKeep, kOmit, kReplace, kNone},

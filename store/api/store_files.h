@@ -69,6 +69,7 @@ enum class StoreFile : uint8_t {
   kArchiveRestored,
   kEndedTransactions,
   kFilterDisagreements,
+  kProvisionalFences,
   kTailBackups,
   kRepairBackups,
   kRepairHistory,

@@ -227,7 +227,7 @@ Command BrokerFixture::PullRequest(const PullArguments& arguments) {
   header.suspend_timeout_millis = std::chrono::duration_cast<Millis>(arguments.wait).count();
   header.subscription = arguments.expression;
   header.expression_type = arguments.expression_type;
-  header.sub_version = 1;
+  header.sub_version = arguments.with_subscription ? 0 : 1;  // As in DefaultMQPullConsumer.
   Command request = proto::MakeRequest(arguments.code, header);
   request.language = arguments.language;
   return request;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A consumer that has read lost messages must not skip the new messages at their offsets.
+#include "broker/failover/carried_fences.h"
 #include "broker/failover/controller_link.h"
 #include "broker/metadata/offset_fences.h"
 #include "common/message/sys_flag.h"
@@ -353,6 +354,13 @@ class ProvisionalFenceTest : public OffsetFenceTest {
     SendTo(0, 20 - kept);
     Run(seconds(1));
   }
+  void RestartAtLevel3() {
+    BrokerOptions options = Master();
+    options.initial_format_level = CarriedFences::kFormatLevel;
+    if (broker_ != nullptr) Crash();
+    Start(options);
+    Run(seconds(3));  // Until it leads, and has found its level.
+  }
   void Join(const std::string& client_id, proto::MessageModel model = proto::MessageModel::kClustering) {
     proto::HeartbeatData heartbeat;
     heartbeat.client_id = client_id;
@@ -401,10 +409,82 @@ TEST_F(ProvisionalFenceTest, Snapshot_CommitBeforeThePull_StopsAtTheFence) {
   EXPECT_EQ(PushedFrom(15), 10);
 }
 
+TEST_F(ProvisionalFenceTest, EmptyDirectory_RestartsBeforeTheConsumerIsBack_ItStillGoesBack) {
+  for (int run = 0; run < 2; ++run) {
+    RestartAtLevel3();
+    SendTo(0, 10);
+  }
+  RestartAtLevel3();
+  EXPECT_EQ(PushedFrom(15, 15), 0);
+  EXPECT_EQ(CommittedOffset("T"), 0);
+}
+
+TEST_F(ProvisionalFenceTest, EmptyDirectory_RestartsAfterTheGroupHasRead_RepeatsNothing) {
+  RestartAtLevel3();
+  SendTo(0, 20);
+  Run(seconds(1));
+  JoinBroadcast("member");
+  EXPECT_EQ(PushedFrom(0, {}, 15), 0);
+  Run(Millis(100));
+  RestartAtLevel3();
+  RestartAtLevel3();
+  EXPECT_EQ(PushedFrom(15), 15);
+}
+
+TEST_F(ProvisionalFenceTest, EmptyDirectory_RestartsBetweenTwoMembers_TheLateOneStillGoesBack) {
+  RestartAtLevel3();
+  SendTo(0, 20);
+  Run(seconds(1));
+  JoinBroadcast("early");
+  EXPECT_EQ(PushedFrom(5), 0);
+  EXPECT_EQ(PushedFrom(0, {}, 20), 0);
+  Run(Millis(100));
+  RestartAtLevel3();
+  JoinBroadcast("late");
+  EXPECT_EQ(PushedFrom(5), 0);
+}
+
+TEST_F(ProvisionalFenceTest, Restart_LongAfterTheFencesWereTaken_TakesNewOnes) {
+  RestartAtLevel3();
+  SendTo(0, 20);
+  Run(CarriedFences::kPeriod);
+  RestartAtLevel3();
+  EXPECT_EQ(PushedFrom(15), 15);
+}
+
+TEST_F(ProvisionalFenceTest, ClientHasAskedForTheEnd_ItsOlderOffsetGoesBack) {
+  StartWith(10);
+  ASSERT_EQ(MaxOffsetAt(kMaster, 0), 20);
+  EXPECT_EQ(PushedFrom(15, 15), 10);
+}
+
+TEST_F(ProvisionalFenceTest, PushConsumerThatSendsItsSubscription_GoesBack) {
+  StartWith(10);
+  for (const auto& [flags, version] : {std::pair{pull_flag::kCommitOffset, "0"}, {0, "1700000000000"}}) {
+    BecomeAnotherClient();
+    proto::Command pull = PullRequest({.offset = 15, .wait = Millis(100), .extra_flags = flags});
+    pull.ext.Set("subVersion", version);
+    EXPECT_EQ(CallLeader(std::move(pull)).code, ResponseCode::kPullOffsetMoved) << version;
+  }
+}
+
+TEST_F(ProvisionalFenceTest, ChosenOffset_GoesBackOnlyWithEvidence) {
+  StartWith(10);
+  EXPECT_EQ(ResumesAt(15, "seeks"), 15);
+  EXPECT_EQ(ResumesAt(25, "beyond-the-end"), 10);
+  EXPECT_EQ(PushedFrom(15), 10);
+  EXPECT_EQ(ResumesAt(15, "stale"), 10);
+  EXPECT_EQ(Pull({.group = "browser", .offset = 15}).code, 0);
+  Run(OffsetFences::kReturnPeriod + seconds(2));
+  EXPECT_EQ(ResumesAt(15, "seeks-later"), 15);
+}
+
 TEST_F(ProvisionalFenceTest, LitePullConsumer_GoesBack_ButMaySeek) {
   StartWith(10);
   const PullArguments pull{.offset = 15, .wait = Millis(100), .extra_flags = pull_flag::kLitePull};
   EXPECT_EQ(Pull(pull).code, ResponseCode::kPullOffsetMoved);
+  ASSERT_EQ(caller_->Call(RequestCode::kGetMinOffset, proto::GetMinOffsetRequestHeader{.topic = "T"}).code,
+            0);
   ASSERT_EQ(MaxOffsetAt(kMaster, 0), 20);
   EXPECT_EQ(Pull(pull).code, 0);
 }

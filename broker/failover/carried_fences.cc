@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "broker/failover/carried_fences.h"
+
+#include <string_view>
+#include <utility>
+
+#include "broker/metadata/offset_copies.h"
+#include "common/base/limits.h"
+#include "common/base/strings.h"
+#include "common/env/file_system.h"
+#include "common/message/lite_topic.h"
+#include "store/api/store_files.h"
+
+namespace orbitmq::broker {
+namespace {
+
+std::string FencesPathOf(const ReplicaDependencies& deps) {
+  return store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kProvisionalFences);
+}
+
+}  // namespace
+
+CarriedFences::CarriedFences(const ReplicaDependencies& deps)
+    : deps_(deps), file_(deps.env, deps.disk, FencesPathOf(deps), [this] { return Render(); }) {
+  deps_.offsets.fences().SetObserver(
+      {.on_new_reader = [this](const OffsetKey& key) { RecordReader(key); },
+       .on_went_back = [this](std::string_view topic) { ForgetReaders(topic); }});
+  // The .bak file is of no use: it lacks the latest reader, which would repeat messages.
+  const auto text =
+      ReadWholeFile(deps_.env.files(), FencesPathOf(deps_), orbitmq::limits::kTableFileBytesMax);
+  auto state = text.ok() ? proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(*text) : text.status();
+  if (state.ok()) {
+    state_ = *std::move(state);
+    for (const auto& [key, queues] : state_.offset_table) entries_ += queues.size();
+  } else if (state.status().code() != StatusCode::kNotFound) {
+    deps_.env.log().Warn("cannot read the provisional offset fences; taking new ones",
+                         {{"reason", state.status().ToString()}});
+  }
+}
+
+bool CarriedFences::Valid() const {
+  if (!state_.queue_fence_table || !state_.queue_fences_until) return false;
+  const Millis left(*state_.queue_fences_until - deps_.env.clock().WallMillis());
+  return left > Millis(0) && left <= kPeriod;
+}
+
+void CarriedFences::Clear() {
+  unsaved_ |= Valid();
+  state_ = {};
+  entries_ = 0;
+}
+
+OffsetFences::Earlier CarriedFences::Begin() {
+  if (const MutexLock lock(mutex_); Valid())
+    return {.ends = state_.queue_fence_table, .readers = state_.offset_table};
+  proto::ConsumerOffsetSerializeWrapper taken;
+  auto& ends = taken.queue_fence_table.emplace();
+  size_t entries = 0;
+  for (const QueueKey& queue : deps_.store.Queues()) {
+    if (IsLiteQueue(queue.topic)) continue;
+    if (++entries > kEntriesMax) return {};
+    ends[queue.topic][queue.queue_id] = deps_.store.Range(queue).value_or(store::OffsetRange{}).max.value;
+  }
+  taken.queue_fences_until = deps_.env.clock().WallMillis() + kPeriod / Millis(1);
+  {
+    const MutexLock lock(mutex_);
+    state_ = std::move(taken);
+    entries_ = 0;
+    unsaved_ = true;
+  }
+  SaveIfAllowed();
+  return {};
+}
+
+void CarriedFences::End() {
+  {
+    const MutexLock lock(mutex_);
+    Clear();
+  }
+  SaveIfAllowed();
+}
+
+void CarriedFences::RecordReader(const OffsetKey& key) {
+  {
+    const MutexLock lock(mutex_);
+    if (!Valid() || went_back_.contains(key.topic)) return;
+    if (!state_.offset_table[StrCat(key.topic, '@', key.group)].try_emplace(key.queue_id).second) return;
+    unsaved_ = true;
+    if (++entries_ > kEntriesMax) Clear();
+  }
+  SaveIfAllowed();
+}
+
+// One member of a broadcasting group may be back while another is not. The file does not tell them apart, so
+// after a restart all of them go back.
+void CarriedFences::ForgetReaders(std::string_view topic) {
+  {
+    const MutexLock lock(mutex_);
+    if (!Valid()) return;
+    went_back_.emplace(topic);
+    const auto reads_it = [topic](const auto& reader) { return SplitKey(reader.first).topic == topic; };
+    unsaved_ |= std::erase_if(state_.offset_table, reads_it) > 0;
+  }
+  SaveIfAllowed();
+}
+
+void CarriedFences::SaveIfAllowed() {
+  if (deps_.format_level.active() < kFormatLevel) return;
+  if (const MutexLock lock(mutex_); !std::exchange(unsaved_, false)) return;
+  file_.Save();
+}
+
+std::string CarriedFences::Render() const {
+  const MutexLock lock(mutex_);
+  return proto::EncodeBody(state_, proto::JsonStyle::kStandard);
+}
+
+}  // namespace orbitmq::broker
