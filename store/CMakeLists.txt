@@ -65,6 +65,7 @@ orbitmq_module(NAME store
     repair/repair_history.cc
     repair/repairer.cc
     write/append_queue.cc
+    write/block_preparer.cc
     write/commit_waiters.cc
     write/dispatcher.cc
     write/flusher.cc

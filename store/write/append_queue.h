@@ -12,8 +12,7 @@
 
 namespace orbitmq::store {
 
-// Queues appends for the log executor, which removes them in batches. (Decision 0019 has measurements of the
-// alternative, in which one of the appending threads writes for the others.)
+// Queues appends for the log executor, which removes them in batches (decision 0019).
 //
 // Back-pressure is based on size and age. An append is rejected immediately if the queue is full, or if the
 // oldest append has waited too long, which indicates a stalled log. The age limit is append_queue_age_max for

@@ -66,11 +66,11 @@ Progress Flusher::Step() {
   const LogOffset from = deps_.commit_log.flushed();
   const LogOffset to = deps_.commit_log.appended();
   if (from < to && !Flush(from, to)) {
-    deps_.on_flushed();
+    deps_.on_flushed(0);
     return Progress::kIdle;
   }
   deps_.waiters.CompleteUpTo(to);
-  if (from < to) deps_.on_flushed();
+  if (from < to) deps_.on_flushed(to - from);
   const bool urgent = deps_.options.flush_mode == FlushMode::kSync || !deps_.waiters.empty();
   return urgent && deps_.commit_log.appended() > to ? Progress::kMore : Progress::kIdle;
 }

@@ -36,7 +36,8 @@ class Flusher final {
     WriteState& write_state;
     StageTracker* stages;  // Null when appends do not wait for syncs.
     const StoreOptions& options;
-    Task on_flushed;  // `flushed` may have risen, or flushing failed.
+    // `flushed` has risen by this many bytes, or by 0 if flushing failed.
+    UniqueFunction<void(int64_t)> on_flushed;
   };
   explicit Flusher(Dependencies deps);
 

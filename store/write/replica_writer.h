@@ -42,6 +42,13 @@ class ReplicaWriter final {
   bool idle() const { return pending_count_.load(std::memory_order_acquire) == 0; }
   // Fails all queued chunks with `why`.
   void FailAll(const Status& why);
+  // Runs `write` as the only writer, or not at all if a chunk is being written.
+  template <class Write>
+  void IfNotWriting(Write write) {
+    if (!BeginWriting()) return;
+    write();
+    if (EndWriting()) Signal();
+  }
 
  private:
   struct Pending {

@@ -21,7 +21,7 @@ WritePath::WritePath(Dependencies deps)
       flusher_({deps_.env.clock(), deps_.env.log(), deps_.executors.sync, deps_.env.files(), deps_.commit_log,
                 waiters_, deps_.write_state,
                 deps_.options.flush_mode == FlushMode::kSync ? &stages_ : nullptr, deps_.options,
-                [this] { deps_.on_flushed(); }}) {}
+                [this](int64_t bytes) { OnFlushed(bytes); }}) {}
 
 void WritePath::FailAllPending() {
   waiters_.FailAll(Status(StatusCode::kUnknown, "the store was closed before the record was synced"));
@@ -57,6 +57,17 @@ void WritePath::OnAppended() {
   if (HasWaiters() && !expiry_armed_.exchange(true)) {
     (void)deps_.executors.expiry.Post([this] { ArmExpiry(); });
   }
+}
+
+// Prepares blocks after the acknowledgements, so that the disk writes them while the senders are busy. Under
+// SYNC_FLUSH this is the log executor, so LogWriter cannot run meanwhile.
+void WritePath::OnFlushed(int64_t bytes) {
+  deps_.on_flushed();
+  if (deps_.options.flush_mode != FlushMode::kSync || !deps_.write_state.Check().ok()) return;
+  if (!preparer_.CountSync(bytes)) return;
+  replica_writer_.IfNotWriting([this] {
+    if (const Status prepared = preparer_.Prepare(); !prepared.ok()) deps_.write_state.Fail(prepared);
+  });
 }
 
 // Uses one timer for all waiters, because nearly all of them complete long before it fires.

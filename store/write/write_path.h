@@ -6,6 +6,7 @@
 
 #include "store/queue/queue_table.h"
 #include "store/write/append_queue.h"
+#include "store/write/block_preparer.h"
 #include "store/write/flusher.h"
 #include "store/write/replica_acks.h"
 #include "store/write/replica_writer.h"
@@ -75,6 +76,7 @@ class WritePath final {
 
  private:
   void OnAppended();
+  void OnFlushed(int64_t bytes);
   void RequestSpareSegment();
   bool HasWaiters() const { return !waiters_.empty() || !acks_.empty(); }
   void ArmExpiry();
@@ -89,6 +91,7 @@ class WritePath final {
   AppendQueue append_queue_;
   ReplicaWriter replica_writer_;
   Flusher flusher_;
+  BlockPreparer preparer_{deps_.commit_log};
   std::atomic<bool> preparing_spare_{false};
   std::atomic<bool> expiry_armed_{false};
   Timer expiry_timer_;  // Owned by the expiry executor.

@@ -46,6 +46,7 @@ orbitmq_test(NAME store_test
     queue/queue_rebuild_test.cc
     read/cold_read_test.cc
     write/append_queue_test.cc
+    write/block_preparer_test.cc
     write/padding_test.cc
     write/writeback_test.cc
   DEPS store store_model sim common golden temp_directory)

@@ -73,7 +73,8 @@ TEST_F(WritebackTest, SmallAmountOfData_IsNotWrittenBack) {
 TEST_F(WritebackTest, SyncFlush_NeedsNoWriteback) {
   options.flush_mode = FlushMode::kSync;
   Open();
-  AppendMiB(1);
+  // Smaller syncs would make the store write back the blocks that it prepares.
+  for (int i = 0; i < 32; ++i) Append({.body = std::string(32'000, 'x')});
   EXPECT_TRUE(WritebackRanges().empty());
 }
 
