@@ -8,9 +8,10 @@
 
 namespace orbitmq {
 
-// Writes each byte that `is_plain` rejects as '%' and two hex digits. The results are stored, in names whose
-// plain bytes differ from those of a URL.
-inline std::string PercentEncode(std::string_view text, bool (*is_plain)(char)) {
+// Writes each byte that `is_plain` rejects as '%' and two hex digits. Callers differ in their plain
+// bytes, and store or sign the result.
+template <class IsPlain>
+std::string PercentEncode(std::string_view text, IsPlain is_plain) {
   std::string encoded;
   for (const char& byte : text) {
     if (is_plain(byte)) {

@@ -12,6 +12,7 @@
 #include <openssl/sha.h>
 
 #include "common/base/strings.h"
+#include "common/message/percent_encoding.h"
 
 namespace orbitmq::net {
 namespace {
@@ -47,12 +48,7 @@ std::string S3PayloadHash(std::string_view bytes) {
 }
 
 std::string S3Escape(std::string_view text, const char* keep) {
-  std::string out;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const std::string_view c = text.substr(i, 1);
-    out += IsAlphanumericOr(c, keep) ? std::string(c) : "%" + ToHex(c);
-  }
-  return out;
+  return PercentEncode(text, [keep](char byte) { return IsAlphanumericOr({&byte, 1}, keep); });
 }
 
 CurlRequest SignS3Request(S3Request request, const S3Signer& signer) {
