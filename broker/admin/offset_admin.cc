@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/config/advertised_address.h"
+#include "broker/metadata/offset_copies.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/cluster/stats_bodies.h"
@@ -43,7 +44,7 @@ proto::ConsumerOffsetSerializeWrapper OffsetAdmin::OffsetsByParent() const {
   proto::ConsumerOffsetSerializeWrapper all;
   const auto add = [&all](std::string_view group, std::string_view topic, const TopicPositions& positions) {
     for (const QueuePosition& queue : positions.queues) {
-      if (queue.committed) all.offset_table[StrCat(topic, '@', group)][queue.id] = *queue.committed;
+      if (queue.committed) all.offset_table[KeyText(group, topic)][queue.id] = *queue.committed;
     }
   };
   deps_.offsets.table().ForEach(add, OffsetTable::LiteQueues::kSkip);
@@ -51,8 +52,7 @@ proto::ConsumerOffsetSerializeWrapper OffsetAdmin::OffsetsByParent() const {
     const auto settings = proto::LiteSettingsOf(*group);
     const TopicRef parent = settings ? deps_.topics.Find(settings->parent) : nullptr;
     if (parent != nullptr && proto::IsLiteParent(parent->config))
-      all.offset_table[StrCat(settings->parent, '@', group->group_name)] = {
-          {proto::kAllLiteTopicsQueueId, 0}};
+      all.offset_table[KeyText(group->group_name, settings->parent)] = {{proto::kAllLiteTopicsQueueId, 0}};
   }
   return all;
 }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "broker/failover/carried_fences.h"
 
+#include <map>
 #include <string_view>
 #include <utility>
 
 #include "broker/metadata/offset_copies.h"
 #include "common/base/limits.h"
-#include "common/base/strings.h"
 #include "common/env/file_system.h"
-#include "common/message/lite_topic.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::broker {
@@ -16,6 +15,12 @@ namespace {
 
 std::string FencesPathOf(const ReplicaDependencies& deps) {
   return store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kProvisionalFences);
+}
+
+size_t EntryCountOf(const std::map<std::string, proto::QueueOffsetMap>& table) {
+  size_t count = 0;
+  for (const auto& [name, queues] : table) count += queues.size();
+  return count;
 }
 
 }  // namespace
@@ -31,7 +36,7 @@ CarriedFences::CarriedFences(const ReplicaDependencies& deps)
   auto state = text.ok() ? proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(*text) : text.status();
   if (state.ok()) {
     state_ = *std::move(state);
-    for (const auto& [key, queues] : state_.offset_table) entries_ += queues.size();
+    entries_ = EntryCountOf(state_.offset_table);
   } else if (state.status().code() != StatusCode::kNotFound) {
     deps_.env.log().Warn("cannot read the provisional offset fences; taking new ones",
                          {{"reason", state.status().ToString()}});
@@ -50,26 +55,18 @@ void CarriedFences::Clear() {
   entries_ = 0;
 }
 
-OffsetFences::Earlier CarriedFences::Begin() {
-  if (const MutexLock lock(mutex_); Valid())
-    return {.ends = state_.queue_fence_table, .readers = state_.offset_table};
-  proto::ConsumerOffsetSerializeWrapper taken;
-  auto& ends = taken.queue_fence_table.emplace();
-  size_t entries = 0;
-  for (const QueueKey& queue : deps_.store.Queues()) {
-    if (IsLiteQueue(queue.topic)) continue;
-    if (++entries > kEntriesMax) return {};
-    ends[queue.topic][queue.queue_id] = deps_.store.Range(queue).value_or(store::OffsetRange{}).max.value;
-  }
-  taken.queue_fences_until = deps_.env.clock().WallMillis() + kPeriod / Millis(1);
+OffsetFences::Earlier CarriedFences::Begin(OffsetFences::QueueEnds ends) {
   {
     const MutexLock lock(mutex_);
-    state_ = std::move(taken);
+    if (Valid()) return {*state_.queue_fence_table, state_.offset_table};
+    if (EntryCountOf(ends) > kEntriesMax) return {std::move(ends)};
+    state_ = {.queue_fence_table = ends,
+              .queue_fences_until = deps_.env.clock().WallMillis() + kPeriod / Millis(1)};
     entries_ = 0;
     unsaved_ = true;
   }
   SaveIfAllowed();
-  return {};
+  return {std::move(ends)};
 }
 
 void CarriedFences::End() {
@@ -84,7 +81,7 @@ void CarriedFences::RecordReader(const OffsetKey& key) {
   {
     const MutexLock lock(mutex_);
     if (!Valid() || went_back_.contains(key.topic)) return;
-    if (!state_.offset_table[StrCat(key.topic, '@', key.group)].try_emplace(key.queue_id).second) return;
+    if (!state_.offset_table[KeyText(key.group, key.topic)].try_emplace(key.queue_id).second) return;
     unsaved_ = true;
     if (++entries_ > kEntriesMax) Clear();
   }

@@ -33,8 +33,9 @@ class CarriedFences final {
   // Reads the file, and therefore blocks. `deps` must outlive this object.
   explicit CarriedFences(const ReplicaDependencies& deps);
 
-  // Call when the broker takes provisional fences. Returns the earlier ones if they are still valid.
-  OffsetFences::Earlier Begin();
+  // Call when the broker takes provisional fences. Returns the earlier ones if they are still valid,
+  // and otherwise saves and returns `ends`.
+  OffsetFences::Earlier Begin(OffsetFences::QueueEnds ends);
   // Call when the broker leads without them, because it then records no groups.
   void End();
   // Call when the format level may have risen.

@@ -146,10 +146,13 @@ void RoleMachine::BecomeMaster() {
   ORBITMQ_CHECK(deps_.options.Get()->broker_role != BrokerRole::kSlave, "only a promoted broker leads");
   using enum OffsetFences::Log;
   const OffsetFences::Log log = log_unverified_.exchange(false) ? kUnverified : kComplete;
-  const bool carries = was_alone_ && log == kUnverified;
-  if (!carries) carried_fences_.End();
-  deps_.offsets.fences().BeginServing(deps_.store, log,
-                                      carries ? carried_fences_.Begin() : OffsetFences::Earlier{});
+  std::function<OffsetFences::Earlier(OffsetFences::QueueEnds)> carry;
+  if (was_alone_ && log == kUnverified) {
+    carry = std::bind_front(&CarriedFences::Begin, &carried_fences_);
+  } else {
+    carried_fences_.End();
+  }
+  deps_.offsets.fences().BeginServing(deps_.store, log, carry);
   deps_.services.SetActive(true);
   TransitionTo(RoleState::kMaster);
 }

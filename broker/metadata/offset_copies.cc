@@ -29,8 +29,6 @@ void WriteCommitted(const std::string& key_text, const TopicPositions& positions
   json.EndObject();
 }
 
-std::string KeyText(std::string_view group, std::string_view topic) { return StrCat(topic, '@', group); }
-
 void ExportReset(const std::string& key_text, const QueuePosition& queue,
                  proto::ConsumerOffsetSerializeWrapper& to) {
   if (queue.fence) {
@@ -44,6 +42,8 @@ void ExportReset(const std::string& key_text, const QueuePosition& queue,
 }
 
 }  // namespace
+
+std::string KeyText(std::string_view group, std::string_view topic) { return StrCat(topic, '@', group); }
 
 KeyParts SplitKey(std::string_view key) {
   const size_t at = std::min(key.find("@%LMQ%"), key.rfind('@'));

@@ -21,6 +21,7 @@ struct KeyParts {
   std::string_view group;
 };
 KeyParts SplitKey(std::string_view key);
+std::string KeyText(std::string_view group, std::string_view topic);
 
 // Converts between an OffsetTable and its copies in the file, in the journal and on other replicas. All have
 // the form of Apache's config/consumerOffset.json. ConsumerOffsets keeps the table's version.

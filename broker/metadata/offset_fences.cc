@@ -138,27 +138,26 @@ void OffsetFences::RemoveTopic(std::string_view topic) {
   queue_ends_.erase(std::string(topic));
 }
 
-void OffsetFences::BeginServing(store::MessageStore& store, Log log, const Earlier& earlier) {
+void OffsetFences::BeginServing(store::MessageStore& store, Log log,
+                                const std::function<Earlier(QueueEnds)>& carry) {
   const bool was_set = awaits_serving_.exchange(false);
   DropProvisionalFences();
   if ((was_set || log == Log::kUnverified) && !BugInjected(Bug::kOffsetOutlivesStore)) {
+    QueueEnds present;
+    for (const QueueKey& queue : store.Queues()) {
+      if (IsLiteQueue(queue.topic)) continue;
+      present[queue.topic][queue.queue_id] = store.Range(queue).value_or(store::OffsetRange{}).max.value;
+    }
+    const Earlier earlier = carry ? carry(present) : Earlier{present};
     std::unordered_map<uint64_t, int64_t> ends;
-    const auto take = [&](const OffsetKey& key, int64_t at_most) {
-      const auto range = store.Range({std::string(key.topic), key.queue_id});
-      ends[KeyOf(Fact::kFence, key)] = std::min(at_most, range.value_or(store::OffsetRange{}).max.value);
-    };
-    if (earlier.ends) {
-      for (const auto& [topic, queues] : *earlier.ends) {
-        for (const auto& [id, end] : queues) take({{}, topic, id}, end);
-      }
-    } else {
-      for (const QueueKey& queue : store.Queues()) {
-        if (!IsLiteQueue(queue.topic)) take({{}, queue.topic, queue.queue_id}, INT64_MAX);
-      }
+    for (const auto& [topic, queues] : earlier.ends) {
+      for (const auto& [id, end] : queues)
+        ends[KeyOf(Fact::kFence, {{}, topic, id})] = std::min(end, present[topic][id]);
     }
     for (const auto& [name, queues] : earlier.readers) {
       const auto [topic, group] = SplitKey(name);
-      for (const auto& [id, unused] : queues) take({group, topic, id}, INT64_MAX);
+      for (const auto& [id, unused] : queues)
+        ends[KeyOf(Fact::kFence, {group, topic, id})] = present[std::string(topic)][id];
     }
     const MutexLock lock(mutex_);
     facts_ = std::move(ends);

@@ -65,13 +65,15 @@ class OffsetFences final {
   // Call when the broker opens to clients as the master. Starts the return period after Set. Takes the
   // provisional fences after Set, and if nothing shows that the log has all that consumers have read.
   enum class Log : bool { kComplete, kUnverified };
+  using QueueEnds = std::map<std::string, proto::QueueOffsetMap>;  // By topic.
   // The provisional fences of an earlier run. They stay where they are for the groups that have not read
   // from the queue since.
   struct Earlier {
-    std::optional<std::map<std::string, proto::QueueOffsetMap>> ends{};  // By topic.
-    std::map<std::string, proto::QueueOffsetMap> readers{};              // By "topic@group"; without values.
+    QueueEnds ends;
+    std::map<std::string, proto::QueueOffsetMap> readers{};  // By "topic@group"; without values.
   };
-  void BeginServing(store::MessageStore& store, Log log, const Earlier& earlier);
+  // `carry` may be empty. It gets the present ends, and returns the fences that apply instead.
+  void BeginServing(store::MessageStore& store, Log log, const std::function<Earlier(QueueEnds)>& carry);
   // Called without a lock, once for each event since BeginServing. Set the observer before that.
   struct Observer {
     std::function<void(const OffsetKey&)> on_new_reader;       // The group has got an offset in this queue.
