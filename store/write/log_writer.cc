@@ -224,11 +224,12 @@ void LogWriter::Commit(WriteBatch& write_batch, SegmentFile& active, MonoTime be
   if (!s.ok()) {
     // The result reports that nothing was stored, so recovery must not find any part of the batch.
     const Status zeroed = ZeroRange(active, write_batch.begin, write_batch.end);
-    if (s.code() != StatusCode::kResourceExhausted || !zeroed.ok()) deps_.write_state.Fail(s);
-    if (s.code() == StatusCode::kResourceExhausted) deps_.write_state.Pause(s);
+    const bool exhausted = s.code() == StatusCode::kResourceExhausted;
+    if (!exhausted || !zeroed.ok()) deps_.write_state.Fail(s);
+    if (exhausted) deps_.write_state.Pause(s);
     deps_.log.Error("append to the commit log failed",
                     {{"status", s.ToString()}, {"log_offset", write_batch.begin.value}});
-    FailBatch(write_batch, s);
+    FailBatch(write_batch, exhausted ? deps_.write_state.DescribeExhaustion(s) : s);
     return;
   }
   for (const DraftWithOffsets& written : write_batch.reencoded) {

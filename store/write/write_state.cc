@@ -35,19 +35,19 @@ Status WriteState::failure() const {
   return failure_;
 }
 
+Status WriteState::DescribeExhaustion(const Status& why) {
+  const ExhaustedResource exhausted = ExhaustedResourceOf(why);
+  const std::string remedy =
+      exhausted == ExhaustedResource::kDiskSpace && describe_disk_ ? StrCat("; ", describe_disk_())
+      : exhausted == ExhaustedResource::kDescriptors ? "; raise the open file limit (LimitNOFILE, ulimit -n)"
+                                                     : "";
+  return Status(StatusCode::kResourceExhausted, StrCat(NameOf(exhausted), ": ", why.text(), remedy))
+      .WithReason(exhausted == ExhaustedResource::kDiskSpace ? Reason::kDiskFull : why.reason())
+      .WithRetriable(true);
+}
+
 void WriteState::Pause(const Status& why, Cause cause) {
-  Status pause = why;
-  if (cause == Cause::kRejectedBySystem) {
-    const ExhaustedResource exhausted = ExhaustedResourceOf(why);
-    const std::string remedy = exhausted == ExhaustedResource::kDiskSpace && describe_disk_
-                                   ? StrCat("; ", describe_disk_())
-                               : exhausted == ExhaustedResource::kDescriptors
-                                   ? "; raise the open file limit (LimitNOFILE, ulimit -n)"
-                                   : "";
-    pause = Status(StatusCode::kResourceExhausted, StrCat(NameOf(exhausted), ": ", why.text(), remedy))
-                .WithReason(exhausted == ExhaustedResource::kDiskSpace ? Reason::kDiskFull : why.reason())
-                .WithRetriable(true);
-  }
+  const Status pause = cause == Cause::kRejectedBySystem ? DescribeExhaustion(why) : why;
   bool first = false;
   {
     const MutexLock lock(mutex_);

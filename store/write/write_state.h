@@ -39,6 +39,8 @@ class WriteState final {
   // from Retention's disk check and already includes them.
   enum class Cause : uint8_t { kRejectedBySystem, kAboveLimit };
   void Pause(const Status& why, Cause cause = Cause::kRejectedBySystem);
+  // The error with which Pause rejects writes after the system call error `why`.
+  Status DescribeExhaustion(const Status& why);
   void Resume();
   // Whether the last cause of the pause was kRejectedBySystem.
   bool rejected_by_system() const { return (bits_.load(std::memory_order_acquire) & kBySystem) != 0; }

@@ -4,6 +4,7 @@
 #include "store/api/append_stage.h"
 #include "store/api/log_offsets.h"
 #include "store/write/append_queue.h"
+#include "test/store/faulty_harness.h"
 #include "test/store/store_fixture.h"
 
 namespace orbitmq::store {
@@ -206,6 +207,19 @@ TEST_F(AppendQueueTest, SyncFlush_OneSyncCoversAllQueuedAppends) {
   EXPECT_TRUE(Await(first).ok());
   for (const Pending& pending : sent) EXPECT_TRUE(Await(pending).ok());
   EXPECT_EQ(store().stats().flush_count - before, 2);
+}
+
+TEST_F(StoreTest, DiskFull_TheWriteThatFindsOutReportsTheUsageToo) {
+  const auto plan = std::make_shared<FaultyFiles::Plan>();
+  FaultyHarness harness(plan);
+  harness.Open();
+  harness.RunFor(Millis(100));
+  plan->fault = {.at = plan->calls + 1, .error = Fault::Error::kSpace};
+  const Status rejected = harness.Await(harness.Send({})).status();
+  ASSERT_TRUE(plan->first_failure.starts_with("write /store/commitlog/")) << plan->first_failure;
+  EXPECT_EQ(rejected.persisted(), Persisted::kNo);
+  for (const char* part : {"disk is full", "% full", "bytes are free"})
+    EXPECT_NE(rejected.text().find(part), std::string_view::npos) << rejected.ToString();
 }
 
 }  // namespace
