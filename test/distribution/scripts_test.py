@@ -405,9 +405,10 @@ def unresponsive_members_are_identified(site):
                       "broker-b": "no answer"}, states
     os.kill(pids["broker-b"], signal.SIGCONT)
     site.run("cluster.sh", "kill", "2m-noslave", "broker-a")
-    # The broker waits for the unresponsive NameServer before it prints its boot line.
-    output = site.run("cluster.sh", "start", "2m-noslave", "broker-a", "--timeout", 8, code=1).stderr
-    expected = "broker-a did not register with every NameServer (no response from namesrv-1) within 8 s"
+    # The script's queries and the broker's boot both wait for the unresponsive NameServer. Together they
+    # take up to 8 s on a busy machine.
+    output = site.run("cluster.sh", "start", "2m-noslave", "broker-a", "--timeout", 20, code=1).stderr
+    expected = "broker-a did not register with every NameServer (no response from namesrv-1) within 20 s"
     assert expected in output, output
     os.kill(pids["namesrv-1"], signal.SIGCONT)
     # Brokers that kept running must be found through the restarted NameServers.
