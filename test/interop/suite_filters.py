@@ -90,8 +90,10 @@ def rollout(context, pair, name):
             return {event['key'] for event in job.of('received')}
 
         until(lambda: b'filterHold@' + topic.encode() in broker.call(28, {}).body, 60, 'both are members')
+        # The member that joined first has all queues until it has rebalanced.
         for job in (old, new):
-            job.until(lambda job: any(event['queues'] for event in job.of('assigned')), 60, 'its queues')
+            job.until(lambda job: [event['queues'].count(':') for event in job.of('assigned')[-1:]] == [2],
+                      60, 'its half of the queues')
         for tag in ('paid', 'refunded'):
             for queue in queues:
                 properties = {'TAGS': tag, 'KEYS': f'{tag}{queue}'}
