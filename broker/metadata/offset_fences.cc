@@ -27,7 +27,8 @@ enum class Fact : uint8_t {
   kFence,                    // Of a queue, or a later one for a group that has read it in an earlier run.
   kGivenToGroup,             // The highest offset in a queue.
   kGivenToConnection,        // Likewise.
-  kLowestGivenToConnection,  // As the distance from INT64_MAX.
+  kLowestGivenToGroup,       // As the distance from INT64_MAX.
+  kLowestGivenToConnection,  // Likewise.
   kConnection,  // How often a group's fence was reported to it, up to kPassed; or kPassedAsMember.
   kMemberPassed,
   kTopicWentBack,  // When a consumer showed an offset that this master has not given out; monotonic seconds.
@@ -288,13 +289,15 @@ std::optional<int64_t> OffsetFences::CheckProvisionalFence(const OffsetKey& key,
     fence = std::max({ProvisionalFenceOf(key), min.value, committed});
     passes = offset <= fence || WasGiven(key, consumer.connection, offset) || Recall(connection) >= kPassed ||
              (member && Recall(KeyOf(Fact::kMemberPassed, key, member->identity)) != 0);
-    if (!passes && offset <= Recall(KeyOf(Fact::kGivenToGroup, key))) {
+    if (!passes && offset <= Recall(KeyOf(Fact::kGivenToGroup, key)) &&
+        offset >= INT64_MAX - Recall(KeyOf(Fact::kLowestGivenToGroup, key))) {
       // It may have reconnected, or be another member that returns late. Its heartbeat will tell.
       if (!member) return std::nullopt;
       passes = Recall(went_back) == 0;
     }
     if (passes && use == Use::kCommit) return std::nullopt;
     if (passes) {
+      Remember(KeyOf(Fact::kLowestGivenToGroup, key), INT64_MAX - std::max<int64_t>(offset, 0));
       Remember(connection, member ? kPassedAsMember : kPassed);
       if (member) Remember(KeyOf(Fact::kMemberPassed, key, member->identity), 1);
     } else {
@@ -339,6 +342,7 @@ std::optional<int64_t> OffsetFences::CheckChosenOffset(const OffsetKey& key, int
                      Recall(KeyOf(Fact::kGivenToGroup, key)) == 0 &&
                      !WasGiven(key, consumer.connection, offset);
   Remember(connection, stops ? Recall(connection) + 1 : kPassed);
+  if (!stops) Remember(KeyOf(Fact::kLowestGivenToGroup, key), INT64_MAX - std::max<int64_t>(offset, 0));
   return stops ? std::optional(fence) : std::nullopt;
 }
 
@@ -361,6 +365,7 @@ void OffsetFences::RecordGiven(const OffsetKey& key, int64_t offset) {
     const bool known = Recall(fact) != 0;
     Remember(fact, offset);
     if (known) return;
+    Remember(KeyOf(Fact::kLowestGivenToGroup, key), INT64_MAX - offset);
   }
   if (observer_.on_new_reader) observer_.on_new_reader(key);
 }

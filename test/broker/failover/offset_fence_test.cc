@@ -514,6 +514,14 @@ TEST_F(ProvisionalFenceTest, Broadcasting_LateMemberGoesBack_ReconnectedOneDoesN
   EXPECT_EQ(PushedFrom(5), 0);
 }
 
+TEST_F(ProvisionalFenceTest, Broadcasting_NewMemberStartsAtTheEnd_LateOneStillGoesBack) {
+  StartWith(0);
+  JoinBroadcast("new");
+  EXPECT_EQ(PushedFrom(MaxOffsetAt(kMaster, 0)), 20);
+  BecomeAnotherClient();
+  EXPECT_EQ(PushedFrom(5), 0) << "before its heartbeat";
+}
+
 TEST_F(ProvisionalFenceTest, NewProcessWithAnOffsetOfItsGroup_IsServed) {
   StartWith(0);
   JoinBroadcast("first");
