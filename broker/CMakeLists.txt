@@ -58,6 +58,7 @@ orbitmq_module(NAME broker
     elected_durability/offset_journal.cc
     lite/lite_expiry.cc
     message/admission.cc
+    message/batch_records.cc
     message/deduplicator.cc
     message/message_groups.cc
     message/message_identity.cc

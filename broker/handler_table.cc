@@ -359,7 +359,7 @@ Handlers::Handlers(const Dependencies& p)
       reads(p.options, p.store, p.read_pool, p.limits[Limit::kQueuedRequests]),
       claims(p.clients, p.limits[Limit::kQueueLockMemory]),
       send({p.env, p.options, p.identity, p.topics, p.groups, p.locks, p.clients.requesters(), p.store,
-            p.stats, p.limits, put, p.dedup_executor}),
+            p.stats, p.limits, p.replica.deps.format_level, put, p.dedup_executor}),
       offsets({p.options, p.topics, p.groups, p.offsets, p.clients, claims, p.store, p.env.clock(),
                p.read_pool, p.limits[Limit::kQueuedRequests],
                p.durable_state == nullptr ? nullptr : &p.durable_state->journal}),

@@ -6,6 +6,7 @@ orbitmq_module(NAME store
     api/append_stage.cc
     api/disk_state.cc
     api/inner_batch.cc
+    api/packed_batch.cc
     api/record_integrity.cc
     api/store_files.cc
     api/topic_command.cc
@@ -25,6 +26,7 @@ orbitmq_module(NAME store
     archive/segment_packer.cc
     archive/tiered_store.cc
     index/index_file.cc
+    index/index_keys.cc
     index/key_index.cc
     lifecycle/checkpoint.cc
     lifecycle/checkpointer.cc

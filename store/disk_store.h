@@ -11,6 +11,7 @@
 #include "store/lifecycle/recovery.h"
 #include "store/lifecycle/retention.h"
 #include "store/lifecycle/segment_closer.h"
+#include "store/log/log_search.h"
 #include "store/read/store_reader.h"
 #include "store/repair/repairer.h"
 #include "store/replication.h"
@@ -38,6 +39,7 @@ class DiskStore final : public MessageStore {
                                          const MessageFilter* filter) override;
   std::vector<QueueUnit> ReadUnits(const QueueKey& queue, QueueOffset from, size_t count) override;
   Result<Bytes> ReadAt(LogOffset offset) override { return reader_.ReadAt(offset); }
+  LogOffset RecordStartOf(LogOffset message) override { return FindPackedBatch(commit_log_, message); }
   Result<QueryReply> Query(const QueryRequest& request) override { return reader_.Query(request); }
   QueueOffset OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) override;
   Result<QueueOffset> FirstOffsetFrom(const QueueKey& queue, LogOffset position) override;

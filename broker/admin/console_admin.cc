@@ -6,6 +6,7 @@
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/base/strings.h"
@@ -167,8 +168,13 @@ int64_t ConsoleAdmin::EstimateStoredBytes(const std::string& topic) const {
     const int64_t stride = std::max(kUnitsPerSizeProbe, (range.max.value - range.min.value) / probes + 1);
     for (int64_t from = range.min.value; from < range.max.value; from += stride) {
       const auto units = deps_.store.ReadUnits(queue, QueueOffset{from}, kUnitsPerSizeProbe);
+      // A batch counts where it begins.
+      const auto before = deps_.store.ReadUnits(queue, QueueOffset{from - 1}, 1);
+      LogOffset previous = before.empty() ? LogOffset{-1} : before[0].log_offset;
       int64_t bytes = 0;
-      for (const store::QueueUnit& unit : units) bytes += unit.record_bytes;
+      for (const store::QueueUnit& unit : units) {
+        if (std::exchange(previous, unit.log_offset) != unit.log_offset) bytes += unit.record_bytes;
+      }
       if (!units.empty()) total += bytes * std::min(stride, range.max.value - from) / std::ssize(units);
     }
   }

@@ -61,7 +61,9 @@ std::vector<uint64_t> ParkedRequests::FindMatching(const store::Arrival& arrival
   const std::set<WakeCondition>& conditions = topic->second[arrival.queue.queue_id];
   if (arrival.batch) {
     for (const auto& [tag, offset, id] : conditions) {
-      if (offset <= arrival.queue_offset.value) ids.push_back(id);
+      const bool may_match = tag == kAnyTag || arrival.packed_tags_codes.empty() ||
+                             std::ranges::contains(arrival.packed_tags_codes, tag);
+      if (offset <= arrival.queue_offset.value && may_match) ids.push_back(id);
     }
   } else {
     size_t work = 0;

@@ -11,6 +11,7 @@
 #include "common/message/lite_topic.h"
 #include "common/message/names.h"
 #include "common/message/priority.h"
+#include "common/message/sys_flag.h"
 #include "store/api/archive.h"
 #include "store/api/record_integrity.h"
 
@@ -149,7 +150,7 @@ Result<StoredMessage> ReadQueuedMessage(store::MessageStore& store, const QueueK
   auto record = store.ReadAt(expected);
   const auto view = record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : record.status();
   if (view.ok() && view->topic == queue.topic && view->queue_id == queue.queue_id &&
-      view->queue_offset.value == offset) {
+      view->queue_offset.value == offset && !IsPackedBatch(view->sys_flag)) {
     const auto integrity = store::IntegrityOf(record->view(), *view);
     if (integrity == kIntact || integrity == kBodyIntact) return StoredMessage{*std::move(record), *view};
   }

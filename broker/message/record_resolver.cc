@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/strings.h"
@@ -14,6 +15,8 @@
 #include "remoting/protocol/limits.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/archive.h"
+#include "store/api/inner_batch.h"
+#include "store/api/packed_batch.h"
 #include "store/api/record_integrity.h"
 
 namespace orbitmq::broker {
@@ -37,9 +40,20 @@ bool IsIntact(const StoredMessage& message, store::MessageStore& store) {
   return queued.ok() && queued->record.view() == message.record.view();
 }
 
+// Verifies the batch.
+std::optional<StoredMessage> Unpack(const StoredMessage& batch, LogOffset at) {
+  auto record = store::MessageAt(batch.record, at);
+  const auto view = record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : record.status();
+  return view.ok() ? std::optional(StoredMessage{*std::move(record), *view}) : std::nullopt;
+}
+
 // Covers the records of deleted and purged topics, which are not in any consume queue.
 bool IsInKeyIndex(const MessageView& record, store::MessageStore& store) {
-  const auto key = FindProperty(record.properties, property::kUniqueKey);
+  // The first message of a packed batch has the record's log offset.
+  const auto packed =
+      IsPackedBatch(record.sys_flag) ? store::InnerMessagesOf(record) : std::vector<BatchEntry>();
+  const auto key =
+      FindProperty(packed.empty() ? record.properties : packed[0].properties, property::kUniqueKey);
   if (!key) return false;
   // This grants access to the record, so an incomplete search must count as a miss.
   const auto search = SearchUniqueKey(record.topic, *key, store, [&](const MessageView& indexed) {
@@ -113,8 +127,9 @@ store::RecordSearch SearchOf(const net::ServerRequest& request, LogOffset at, st
 std::optional<StoredMessage> RecordResolver::ResolveOrReply(net::ServerRequest& request,
                                                             const Position& position) {
   std::optional<StoredMessage> message;
-  if (position.known_boundary || MayDecode(position.at)) {
-    auto record = store_.ReadAt(position.at);
+  const LogOffset start = position.known_boundary ? position.at : store_.RecordStartOf(position.at);
+  if (position.known_boundary || MayDecode(start)) {
+    auto record = store_.ReadAt(start);
     const auto view = record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : record.status();
     if (view.ok()) message = StoredMessage{*std::move(record), *view};
   }
@@ -128,7 +143,9 @@ std::optional<StoredMessage> RecordResolver::ResolveOrReply(net::ServerRequest& 
     message.reset();
   }
   // Last, so that the time that it takes says nothing about bytes that the sender may not read.
-  if (message && position.body_check == BodyCheck::kVerifyCrc && !IsIntact(*message, store_)) {
+  if (message && IsPackedBatch(message->view.sys_flag)) {
+    message = Unpack(*message, position.at);
+  } else if (message && position.body_check == BodyCheck::kVerifyCrc && !IsIntact(*message, store_)) {
     message.reset();
   }
   if (!message) net::ReplyError(request, proto::ResponseCode::kSystemError, std::string(position.rejection));

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/message/put_message.h"
 #include "broker/service/lite_subscriber_view.h"
 #include "common/message/lite_topic.h"
 #include "common/message/message_id.h"
@@ -194,11 +195,18 @@ void ListDeliveries(const PopContext& context, const PopTracker& tracker,
                   request = std::move(request)]() mutable {
     // The unique id would cost a read of each record.
     for (proto::InFlightDelivery& delivery : list.messages) {
-      const auto units =
-          context.store.ReadUnits({delivery.topic, delivery.queue_id}, QueueOffset{delivery.offset}, 1);
+      const QueueKey queue{delivery.topic, delivery.queue_id};
+      const auto units = context.store.ReadUnits(queue, QueueOffset{delivery.offset}, 1);
       if (units.empty()) continue;
-      delivery.offset_msg_id =
-          EncodeOffsetMessageId({context.service.identity.store_host, units[0].log_offset});
+      LogOffset at = units[0].log_offset;
+      // Only the record of a batch tells the offsets of its later messages.
+      const auto previous = context.store.ReadUnits(queue, QueueOffset{delivery.offset - 1}, 1);
+      if (!previous.empty() && previous[0].log_offset == at) {
+        const auto message = ReadMessageAtQueueOffset(context.store, queue, delivery.offset);
+        if (!message.ok()) continue;
+        at = message->view.log_offset;
+      }
+      delivery.offset_msg_id = EncodeOffsetMessageId({context.service.identity.store_host, at});
     }
     ReplyBody(request, proto::EncodeBody(list));
   };

@@ -164,6 +164,7 @@ void PullHandler::Handle(net::ServerRequest request) {
               .sub_version = header.sub_version.value_or(0)};
   if (!header.lite_topic.empty()) job.read.queue = {LiteQueueName(header.topic, header.lite_topic), 0};
   job.read.whole_batches = SplitsBatches(job.request.command());
+  job.read.whole_packed_batches = (header.sys_flag & pull_flag::kPackedBatches) != 0;
   if (header.orbitmq_sized_by_bytes.value_or(false))
     job.read.nearby_messages_max =
         std::min(header.max_msg_nums, static_cast<int32_t>(limits::kPullMessagesMax));

@@ -39,6 +39,7 @@ store::ReadLimits QueueReads::LimitsOf(const QueueRead& read) const {
           .bytes_max_cold = options->max_transfer_bytes_in_disk,
           .messages_max_cold = options->max_transfer_count_in_disk,
           .whole_batches = read.whole_batches,
+          .whole_packed_batches = read.whole_packed_batches,
           .confirmed_only = options->enable_controller_mode,
           .nearby_messages_max = read.nearby_messages_max,
           .hot_bytes = HotBytesOf(*options)};

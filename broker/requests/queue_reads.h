@@ -22,11 +22,12 @@ struct QueueRead {
   QueueKey queue;
   int64_t offset = 0;
   int32_t messages_max = 0;
-  FilterRef filter{};               // Null matches every message.
-  bool whole_batches = false;       // As in store::ReadLimits.
-  uint64_t peer = 0;                // The connection id.
-  int32_t nearby_messages_max = 0;  // As in store::ReadLimits.
-  HoldRef hold{};                   // If set, it replaces `filter`.
+  FilterRef filter{};                 // Null matches every message.
+  bool whole_batches = false;         // As in store::ReadLimits.
+  bool whole_packed_batches = false;  // Likewise.
+  uint64_t peer = 0;                  // The connection id.
+  int32_t nearby_messages_max = 0;    // As in store::ReadLimits.
+  HoldRef hold{};                     // If set, it replaces `filter`.
 };
 
 // Reads queues for consumer requests. I/O threads must never wait for the disk, because they also serve other

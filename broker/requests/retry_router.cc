@@ -38,11 +38,14 @@ Result<MessageView> FindMessageInRecord(const MessageView& record, std::string_v
     if (id.empty() || HasId(record, id)) return record;
     return Status(StatusCode::kNotFound, kPositionReusedText);
   }
-  auto messages = store::InnerMessagesOf(record);
-  std::erase_if(messages, [id](const BatchEntry& entry) {
-    return FindProperty(entry.properties, property::kUniqueKey) != id;
-  });
-  if (messages.size() == 1) return AsSingle(record, messages[0]);
+  const auto messages = store::InnerMessagesOf(record);
+  const auto has_id = [id](const BatchEntry& entry) {
+    return FindProperty(entry.properties, property::kUniqueKey) == id;
+  };
+  if (std::ranges::count_if(messages, has_id) == 1) {
+    const auto found = std::ranges::find_if(messages, has_id);
+    return AsSingle(record, *found, static_cast<size_t>(found - messages.begin()));
+  }
   return Status(StatusCode::kNotFound,
                 "originMsgId does not identify exactly one message in this inner batch");
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/message/admission.h"
+#include "broker/message/batch_records.h"
 #include "broker/metadata/retry_limit.h"
 #include "broker/replication/second_copy.h"
 #include "broker/requests/send_positions.h"
@@ -26,6 +27,7 @@
 #include "remoting/rpc/replies.h"
 #include "remoting/rpc/typed_reply.h"
 #include "store/api/inner_batch.h"
+#include "store/api/packed_batch.h"
 
 namespace orbitmq::broker {
 namespace {
@@ -45,30 +47,6 @@ PutRejection TooLongRejection(int32_t body_bytes_max) {
       StrCat(
           "the message is illegal, maybe msg body or properties length not matched. msg body length limit ",
           body_bytes_max, "B, msg properties length limit 32KB.")};
-}
-
-// An upper bound of the size of the entries as separate records.
-size_t RecordBytesMax(std::span<const BatchEntry> entries, const PutMessage& batch) {
-  const int32_t flags = (batch.born_host.ipv6 ? sys_flag::kBornHostV6 : 0) |
-                        (batch.store_host.ipv6 ? sys_flag::kStoreHostV6 : 0);
-  size_t bytes =
-      entries.size() * RecordBytes(RecordMagic::kV2, flags, 0, batch.topic.size(), 1 + kRecordCrcBytes);
-  for (const BatchEntry& entry : entries) bytes += entry.body.size() + entry.properties.size();
-  return bytes;
-}
-
-// Appends `suffix` to the properties of each entry. They then point into `storage`.
-void AppendToProperties(std::span<BatchEntry> entries, std::string_view suffix, std::string& storage) {
-  size_t bytes = 0;
-  for (const BatchEntry& entry : entries) bytes += entry.properties.size() + 1 + suffix.size();
-  storage.reserve(bytes);
-  for (BatchEntry& entry : entries) {
-    const size_t begin = storage.size();
-    storage += entry.properties;
-    if (!entry.properties.empty() && entry.properties.back() != kPropertyEnd) storage += kPropertyEnd;
-    storage += suffix;
-    entry.properties = std::string_view(storage).substr(begin);
-  }
 }
 
 // Some clients set WAIT=false on every message without being asked, so it counts only where no caller relies
@@ -442,7 +420,7 @@ std::string SendHandler::StoredProperties(std::string_view producer_properties,
 }
 
 // Encodes each message of the batch with its own properties. The properties of the batch itself are not
-// stored. For a BatchCQ topic the batch is stored as a single record if possible.
+// stored. If possible, the batch becomes one record in a BatchCQ topic, and is packed in any other.
 std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, PendingResponse& pending,
                                                      RecordDraft& draft,
                                                      LightQueueAdmission::Names& new_queues) const {
@@ -476,36 +454,35 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Pendin
     // A light message queue can reference only an entire record, not a message inside an inner batch.
     if (FindProperty(entry.properties, property::kInnerMultiDispatch)) inner = false;
   }
-  std::string extended_properties;
-  if (pending.as_singles && !inner && !has_broker_only)
-    AppendToProperties(*entries, StoredProperties({}, message.system, {}, *pending.options),
-                       extended_properties);
   if (const Status fits = AdmitEntries(*entries, draft.crc); !fits.ok())
     return Rejection(ResponseCode::kMessageIllegal, std::string(fits.text()));
   const int32_t body_bytes_max = pending.options->max_message_size;
   if (inner) {
     pending.inner_count = entries->size();
+    message.sys_flag &= ~sys_flag::kPacked;  // The producer may have set it.
     message.sys_flag |= sys_flag::kInnerBatch | sys_flag::kNeedUnwrap;
     message.system.inner_batch = true;
     AppendProperty(message.properties, property::kInnerNum, StrCat(entries->size()));
     if (!EncodeMessage(message, draft).ok()) return TooLongRejection(body_bytes_max);
     return std::nullopt;
   }
-  draft.bytes.reserve(RecordBytesMax(*entries, message));
-  RecordFields fields = RecordFieldsOf(message);
-  std::string without_crc;
-  for (const BatchEntry& entry : *entries) {
-    fields.flag = entry.flag;
-    fields.body = entry.body;
-    fields.properties = entry.properties;
-    // All other properties are stored unchanged, as Apache's broker does.
-    if (has_broker_only) {
-      RemoveProperty(without_crc.assign(entry.properties), property::kCrc32);
-      fields.properties = without_crc;
-    }
-    if (!AppendRecord(fields, draft).ok()) return TooLongRejection(body_bytes_max);
-  }
-  return std::nullopt;
+  const std::string shared = pending.as_singles && !has_broker_only
+                                 ? StoredProperties({}, message.system, {}, *pending.options)
+                                 : std::string();
+  RecordFields batch = RecordFieldsOf(message);
+  batch.properties = shared;
+  const bool packs = !has_broker_only && !draft.offsets_in_properties && lite_properties.empty() &&
+                     TakesPackedBatches(pending) && store::WorthPacking(*entries);
+  const Status encoded = packs ? store::AppendPacked(batch, *entries, draft)
+                               : AppendEach(message, *entries, shared, has_broker_only, draft);
+  return encoded.ok() ? std::nullopt : std::optional(TooLongRejection(body_bytes_max));
+}
+
+// The deduplicator drops single records, and dead letters are resent by their log offset.
+bool SendHandler::TakesPackedBatches(const PendingResponse& pending) const {
+  const proto::TopicConfig& topic = pending.topic->config;
+  return deps_.format_level.active() >= store::kPackedBatchFormatLevel && !proto::IsBatchTopic(topic) &&
+         !IsDlqTopic(topic.topic_name) && DedupWindowInEffect(topic, *pending.options) == Duration::zero();
 }
 
 void SendHandler::Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending) {

@@ -16,6 +16,7 @@
 #include "broker/metadata/topic_table.h"
 #include "broker/requests/light_queue_admission.h"
 #include "broker/stats/broker_stats.h"
+#include "common/env/format_level.h"
 #include "common/limits/limit_registry.h"
 #include "common/message/message_id.h"
 #include "remoting/protocol/headers/headers.h"
@@ -43,6 +44,7 @@ class SendHandler final {
     store::MessageStore& store;
     BrokerStats& stats;
     LimitRegistry& limits;
+    const FormatLevel& format_level;
     PutContext put;
     Executor& dedup_executor;  // May block. Must be stopped before the handler is destroyed.
   };
@@ -72,6 +74,7 @@ class SendHandler final {
                                      PendingResponse& pending, store::AppendRequest& append) const;
   std::optional<PutRejection> EncodeBatch(PutMessage& message, PendingResponse& pending, RecordDraft& draft,
                                           LightQueueAdmission::Names& new_queues) const;
+  bool TakesPackedBatches(const PendingResponse& pending) const;
   void Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending);
   void OnAppended(net::ServerRequest& request, store::AppendResult result, PendingResponse& pending);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,

@@ -8,6 +8,7 @@
 
 #include "client/c/c_message.h"
 #include "client/message/received_rep.h"
+#include "common/base/crc32.h"
 #include "common/base/strings.h"
 #include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
@@ -51,7 +52,7 @@ void CopyReceived(const orbitmq::ReceivedMessage& message, MQMessageExt& out) {
   out.setStoreHost(ToSocketAddress(record.store_host));
   out.setCommitLogOffset(message.log_offset());
   out.setStoreSize(record.total_bytes);
-  out.setBodyCRC(static_cast<int>(record.body_crc));
+  out.setBodyCRC(static_cast<int>(record.body_crc != 0 ? record.body_crc : orbitmq::BodyCrc(record.body)));
   out.setPreparedTransactionOffset(record.prepared_transaction_offset);
 }
 

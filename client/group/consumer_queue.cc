@@ -337,6 +337,8 @@ void ConsumerQueue::MaybePull() {
   header.max_msg_nums = requested_count_ = size.count;
   if (size.count > PullSize::kUsualCount) header.orbitmq_sized_by_bytes = true;
   header.sys_flag |= pull_flag::kSuspend;
+  // A whole batch can exceed the count, which is lower only when memory is short.
+  if (size.count >= PullSize::kUsualCount) header.sys_flag |= pull_flag::kPackedBatches;
   header.suspend_timeout_millis = kSuspendMillis;
   const int64_t commit = commit_.ToCommit().value_or(0);
   if (clustering() && owner_.options().auto_commit && commit > 0 && broker->id == kMasterId) {

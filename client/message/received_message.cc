@@ -75,11 +75,12 @@ class MessageBlocks final {
   std::shared_ptr<Block> block_;
 };
 
-size_t CountRecords(std::string_view records) {
+size_t CountMessages(std::string_view records) {
   size_t count = 0;
-  for (; records.size() >= kRecordHeadBytes; ++count) {
+  while (const auto head = ReadRecordHead(records)) {
+    count += IsPackedBatch(head->sys_flag) ? static_cast<size_t>(PackedCountOf(head->flag)) : 1;
     records.remove_prefix(
-        std::clamp<size_t>(LoadBigEndian<uint32_t>(records.data()), kRecordHeadBytes, records.size()));
+        std::clamp<size_t>(static_cast<uint32_t>(head->total_bytes), kRecordHeadBytes, records.size()));
   }
   return count;
 }
@@ -107,12 +108,11 @@ Status ExpandBatch(const ReceivedMessage& record, std::vector<ReceivedMessage>& 
   }
   const auto entries = DecodeBatch(entries_text, limits::kBatchEntriesMax);
   if (!entries.ok()) return entries.status();
-  int64_t offset = outer.queue_offset;
   MessageBlocks blocks(std::move(body), {}, entries->size(), record);
-  for (const BatchEntry& entry : *entries) {
-    ReceivedRep& inner = blocks.Add(AsSingle(outer.view, entry));
+  for (size_t i = 0; i < entries->size(); ++i) {
+    ReceivedRep& inner = blocks.Add(AsSingle(outer.view, (*entries)[i], i));
     inner.queue = outer.queue;
-    inner.queue_offset = offset++;
+    inner.queue_offset = outer.queue_offset + static_cast<int64_t>(i);
     inner.reconsume_times = outer.reconsume_times;
     inner.receipt = outer.receipt;
     out.push_back(blocks.Share());
@@ -136,9 +136,15 @@ PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t
                            const std::function<void(ReceivedRep&)>& amend) {
   PulledRecords out;
   std::string_view rest = body.view();
-  const size_t count = CountRecords(rest);
+  const size_t count = CountMessages(rest);
   MessageBlocks blocks(body, queue, count);
   out.messages.reserve(count);
+  const auto add = [&](const MessageView& message) -> ReceivedRep& {
+    ReceivedRep& rep = blocks.Add(message);
+    rep.queue_offset = message.queue_offset.value + offset_delta;
+    if (amend) amend(rep);
+    return rep;
+  };
   while (!rest.empty()) {
     out.error_position = body.size() - rest.size();
     auto view = DecodeMessage(rest, BodyCheck::kVerifyCrc);
@@ -147,9 +153,18 @@ PulledRecords DecodePulled(const Bytes& body, const MessageQueue& queue, int64_t
       return out;
     }
     rest.remove_prefix(static_cast<size_t>(view->total_bytes));
-    ReceivedRep& rep = blocks.Add(*view);
-    rep.queue_offset = view->queue_offset.value + offset_delta;
-    if (amend) amend(rep);
+    if (IsPackedBatch(view->sys_flag)) {
+      const auto entries = DecodeBatch(view->body, kPackedMessagesMax);
+      out.status = entries.status();
+      if (!out.status.ok()) return out;
+      const std::string_view shared = SharedPropertiesOf(*view);
+      for (size_t i = 0; i < entries->size(); ++i) {
+        add(AsSingle(*view, (*entries)[i], i)).shared_properties = shared;
+        out.messages.push_back(blocks.Share());
+      }
+      continue;
+    }
+    add(*view);
     if (HoldsBatch(*view)) {
       out.status = ExpandBatch(blocks.Share(), out.messages);
       if (!out.status.ok()) return out;
@@ -251,10 +266,15 @@ std::string_view ReceivedMessage::tag() const { return Property(property::kTags)
 std::string_view ReceivedMessage::keys() const { return Property(property::kKeys).value_or(""); }
 std::optional<std::string_view> ReceivedMessage::Property(std::string_view name) const {
   if (name.empty()) return std::nullopt;
-  return FindProperty(ReceivedRep::Of(*this).view.properties, name);
+  const ReceivedRep& rep = ReceivedRep::Of(*this);
+  const auto own = FindProperty(rep.view.properties, name);
+  return own ? own : FindProperty(rep.shared_properties, name);
 }
 Properties ReceivedMessage::properties() const {
-  return PropertiesToMap(ReceivedRep::Of(*this).view.properties);
+  const ReceivedRep& rep = ReceivedRep::Of(*this);
+  Properties all = PropertiesToMap(rep.view.properties);
+  all.merge(PropertiesToMap(rep.shared_properties));
+  return all;
 }
 int32_t ReceivedMessage::flag() const { return ReceivedRep::Of(*this).view.flag; }
 std::optional<int32_t> ReceivedMessage::priority() const {

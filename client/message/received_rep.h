@@ -40,6 +40,7 @@ struct ReceivedRep {
   std::string_view topic;   // The topic that the message was sent to.
   std::string_view message_id;
   std::string_view body;
+  std::string_view shared_properties;                    // Of a packed batch. They follow view.properties.
   std::shared_ptr<const std::string> decompressed_body;  // Owns `body`, if set.
   std::shared_ptr<const PopReceipt> receipt;             // Null unless the message was popped.
   std::shared_ptr<const QualifiedMessage> qualified;     // Set by StripNamespace.

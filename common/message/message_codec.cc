@@ -18,11 +18,11 @@ namespace {
 
 // Positions in a record that do not depend on the length of the host addresses.
 constexpr size_t kMagicAt = 4;
+constexpr size_t kFlagAt = 16;
 constexpr size_t kQueueOffsetAt = 20;
 constexpr size_t kLogOffsetAt = 28;
 constexpr size_t kSysFlagAt = 36;
 constexpr size_t kBornHostAt = 48;
-constexpr size_t kBatchFixedBytes = 22;  // The size of one entry without body and properties.
 
 constexpr size_t HostBytes(bool ipv6) { return (ipv6 ? 16 : 4) + 4; }
 constexpr size_t BornHostBytes(int32_t sys_flag) {
@@ -238,7 +238,8 @@ std::optional<RecordHead> ReadRecordHead(std::string_view bytes) {
   return RecordHead{.total_bytes = peek.total_bytes,
                     .log_offset = {LoadBigEndian<int64_t>(record + kLogOffsetAt)},
                     .sys_flag = sys_flag,
-                    .store_time = FromEpochMillis(LoadBigEndian<int64_t>(record + StoreTimeAt(sys_flag)))};
+                    .store_time = FromEpochMillis(LoadBigEndian<int64_t>(record + StoreTimeAt(sys_flag))),
+                    .flag = LoadBigEndian<int32_t>(record + kFlagAt)};
 }
 
 // Every append is searched. Unlike string_view::find, this is not slowed down by frequent partial matches.
@@ -248,7 +249,7 @@ size_t FindRecordBegin(std::string_view bytes, size_t from) {
   const auto is_magic = [](const char* at) {
     return static_cast<uint8_t>((at[0] == '\xDA') & (at[1] == '\xA3') & (at[2] == '\x20'));
   };
-  size_t at = from + kMagicAt;
+  size_t at = std::min(bytes.find('\xDA', from + kMagicAt), bytes.size());  // Text rarely has this byte.
   for (; at + kBlockBytes + kPrefixBytes <= bytes.size(); at += kBlockBytes) {
     const char* const block = bytes.data() + at;
     uint8_t found = 0;  // Without branches, the compiler vectorizes the loop.
@@ -384,7 +385,7 @@ void AppendBatchEntry(const BatchEntry& entry, std::string& out) {
   ORBITMQ_CHECK(entry.properties.size() <= kPropertiesBytesMax,
                 "the properties of a batch entry are too long");
   ORBITMQ_CHECK(entry.body.size() <= limits::kMessageBodyBytesMax, "the body of a batch entry is too long");
-  const size_t total = kBatchFixedBytes + entry.body.size() + entry.properties.size();
+  const size_t total = kBatchEntryFixedBytes + entry.body.size() + entry.properties.size();
   const size_t at = out.size();
   out.resize(at + total);
   Cursor to(out.data() + at);
@@ -408,7 +409,7 @@ Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entrie
       return Status(StatusCode::kResourceExhausted,
                     StrCat("a batch has more than ", entries_max, " messages"));
     }
-    if (body.size() < kBatchFixedBytes) return corrupt("bytes left", static_cast<int64_t>(body.size()));
+    if (body.size() < kBatchEntryFixedBytes) return corrupt("bytes left", static_cast<int64_t>(body.size()));
     const auto total = LoadBigEndian<int32_t>(body.data());
     if (total < 0 || static_cast<size_t>(total) > body.size()) return corrupt("total size", total);
     ByteReader reader(body.substr(0, static_cast<size_t>(total)));
@@ -435,12 +436,31 @@ bool HoldsBatch(const MessageView& record) {
   return (record.sys_flag & kBoth) == kBoth;
 }
 
-MessageView AsSingle(MessageView batch, const BatchEntry& message) {
-  batch.sys_flag &= ~(sys_flag::kInnerBatch | sys_flag::kNeedUnwrap | sys_flag::kCompressed);
+MessageView AsSingle(MessageView batch, const BatchEntry& message, size_t index) {
+  // A corrupt offset must not overflow.
+  const auto after = [index](int64_t first) {
+    return static_cast<int64_t>(static_cast<uint64_t>(first) + index);
+  };
+  if (IsPackedBatch(batch.sys_flag)) {
+    const size_t properties_bytes = message.properties.size() + SharedPropertiesOf(batch).size();
+    batch.total_bytes = static_cast<int32_t>(
+        RecordBytes(batch.magic, batch.sys_flag, message.body.size(), batch.topic.size(), properties_bytes));
+    batch.log_offset = {after(batch.log_offset.value)};
+    batch.body_crc = 0;
+  }
+  batch.queue_offset = {after(batch.queue_offset.value)};
+  batch.sys_flag &= ~(sys_flag::kPackedBatch | sys_flag::kCompressed);
   batch.flag = message.flag;
   batch.body = message.body;
   batch.properties = message.properties;
   return batch;
+}
+
+std::string_view SharedPropertiesOf(const MessageView& record) {
+  if (!IsPackedBatch(record.sys_flag)) return {};
+  std::string_view shared = record.properties;
+  if (EndsInCrc(shared)) shared.remove_suffix(kRecordCrcBytes);
+  return shared;
 }
 
 }  // namespace orbitmq

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -85,6 +86,7 @@ struct RecordHead {
   LogOffset log_offset;
   int32_t sys_flag = 0;
   WallTime store_time;
+  int32_t flag = 0;
 };
 // Returns nullopt if `bytes` does not start with a message or is shorter than kRecordHeadBytes. Only the
 // magic is checked, so false positives are possible; compare `log_offset` with the actual position to rule
@@ -174,6 +176,7 @@ struct BatchEntry {
   std::string_view body;
   std::string_view properties;
 };
+inline constexpr size_t kBatchEntryFixedBytes = 22;  // The size of an entry without body and properties.
 void AppendBatchEntry(const BatchEntry& entry, std::string& out);
 // kCorrupt if a length is invalid; kResourceExhausted if there are more than `entries_max` entries.
 Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entries_max);
@@ -181,7 +184,16 @@ Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entrie
 // Whether the decompressed body of `record` is a sequence of batch entries
 // (docs/internals/store-format/indexes.md "Batch queues").
 bool HoldsBatch(const MessageView& record);
-// Returns a view of one batch entry as a standalone record, with the offsets of the batch.
-MessageView AsSingle(MessageView batch, const BatchEntry& message);
+// Returns a view of entry `index` of a batch as a standalone record. That of a packed batch lacks the shared
+// properties, and has the body CRC 0.
+MessageView AsSingle(MessageView batch, const BatchEntry& message, size_t index);
+
+// Limits what it costs to read one message of a packed batch (store/api/packed_batch.h).
+inline constexpr size_t kPackedBodyBytesMax = size_t{16} << 10;
+inline constexpr auto kPackedMessagesMax = static_cast<int32_t>(kPackedBodyBytesMax / kBatchEntryFixedBytes);
+// The number of messages in a packed batch with this `flag` field.
+constexpr int32_t PackedCountOf(int32_t flag) { return std::clamp(flag, 1, kPackedMessagesMax); }
+// The properties that every message of a packed batch has in addition to its own. Empty for other records.
+std::string_view SharedPropertiesOf(const MessageView& record);
 
 }  // namespace orbitmq

@@ -18,7 +18,13 @@ inline constexpr int32_t kCompressionMask = 0x700;
 inline constexpr int32_t kCompressionLz4 = 0x100;
 inline constexpr int32_t kCompressionZstd = 0x200;
 inline constexpr int32_t kCompressionZlib = 0x300;
+inline constexpr int32_t kPacked = 0x10000;  // OrbitMQ's; it has a meaning only in an inner batch.
+inline constexpr int32_t kPackedBatch = kPacked | kInnerBatch | kNeedUnwrap;
 }  // namespace sys_flag
+
+constexpr bool IsPackedBatch(int32_t flags) {
+  return (flags & sys_flag::kPackedBatch) == sys_flag::kPackedBatch;
+}
 
 enum class TransactionType : int32_t { kNone = 0x0, kPrepared = 0x4, kCommit = 0x8, kRollback = 0xC };
 
@@ -35,6 +41,7 @@ inline constexpr int32_t kCommitOffset = 0x1;
 inline constexpr int32_t kSuspend = 0x2;
 inline constexpr int32_t kSubscription = 0x4;
 inline constexpr int32_t kLitePull = 0x10;
+inline constexpr int32_t kPackedBatches = 0x10000;  // OrbitMQ's: the client splits them itself.
 }  // namespace pull_flag
 
 // Bits of a topic's sysFlag.

@@ -11,6 +11,7 @@ namespace orbitmq::store {
 
 int32_t MessageCountOf(const MessageView& record) {
   if (!IsInnerBatch(record.sys_flag)) return 1;
+  if (IsPackedBatch(record.sys_flag)) return PackedCountOf(record.flag);
   const auto count = ParseJavaInt<int16_t>(FindProperty(record.properties, property::kInnerNum).value_or(""));
   return count > 1 ? *count : 1;
 }

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -60,7 +61,7 @@ enum class Durability : uint8_t {
 // The position of an append's records in the log.
 struct AppendReceipt {
   QueueOffset queue_offset;  // The first record's queue offset.
-  LogOffsets log_offsets;    // One per record of the draft.
+  LogOffsets log_offsets;    // One per record of the draft, and per message of a packed batch.
   WallTime store_time;
 };
 
@@ -162,6 +163,7 @@ struct ReadLimits {
   // message is returned as a separate record if this is false, if there is a filter, or if the read starts in
   // the middle of a batch.
   bool whole_batches = false;
+  bool whole_packed_batches = false;  // The same for packed batches.
   // Stop before the first unconfirmed record.
   bool confirmed_only = false;
   // Raises both count limits up to this number, as far as the records are so close together in the log that
@@ -298,6 +300,7 @@ struct Arrival {
   // Set for an inner batch. queue_offset is then that of its last message, and tags_code and properties do
   // not describe the inner messages.
   bool batch = false;
+  std::span<const int64_t> packed_tags_codes{};  // For a packed batch, those of its messages.
 };
 using ArrivalListener = UniqueFunction<void(const Arrival&)>;
 
@@ -360,7 +363,11 @@ class MessageStore : public LogAppender, public QueueReader {
   // The complete record at a log offset. kNotFound if it was deleted or no record starts there (size and
   // magic are checked), kInvalidArgument beyond the end.
   virtual Result<Bytes> ReadAt(LogOffset offset) = 0;
-  // Fails if the index or a record cannot be read. Deleted and corrupt records are not matches.
+  // Where the packed batch starts that has a message with this log offset; otherwise `message` itself. Pass
+  // the record there to MessageAt (store/api/packed_batch.h).
+  virtual LogOffset RecordStartOf(LogOffset message) = 0;
+  // Fails if the index or a record cannot be read. Deleted and corrupt records are not matches. The
+  // messages of a packed batch are matched and returned as separate records.
   virtual Result<QueryReply> Query(const QueryRequest& request) = 0;
   // Searches the local messages. Clients' requests need Archive::OffsetAtTime.
   virtual QueueOffset OffsetAtTime(const QueueKey& queue, WallTime time, TimeBoundary boundary) = 0;

@@ -2,6 +2,9 @@
 #include "store/archive/archive_reader.h"
 
 #include <algorithm>
+#include <iterator>
+
+#include "store/api/packed_batch.h"
 
 namespace orbitmq::store {
 namespace {
@@ -26,9 +29,10 @@ Status ClientError(Blocked state) {
 
 // A copy, so that the caller does not keep the block alive. Empty if there is no such readable record.
 Bytes CopyRecordAt(const RecordBlock& block, LogOffset at, const ArchivedQueue& queue) {
-  const auto found = std::ranges::lower_bound(block.records, at, {}, &RecordBlock::Record::log_offset);
-  const bool readable = found != block.records.end() && found->log_offset == at && found->end > queue.min;
-  return readable ? Bytes::Copy(found->bytes) : Bytes();
+  const auto after = std::ranges::upper_bound(block.records, at, {}, &RecordBlock::Record::log_offset);
+  if (after == block.records.begin() || std::prev(after)->end <= queue.min) return {};
+  const Result<Bytes> message = MessageAt(Bytes::Static(std::prev(after)->bytes), at);
+  return message.ok() ? Bytes::Copy(message->view()) : Bytes();
 }
 
 }  // namespace
@@ -409,8 +413,11 @@ Async<Bytes> ArchiveReader::SearchRecord(RecordSearch search) {
   // A consumer usually sends back what it has just read, so the cached blocks come first.
   std::vector<std::pair<ArchivedQueue, BlockRef>> uncached;
   for (const ManifestQueue& listed : (*manifest)->queues) {
-    const auto ref = std::ranges::lower_bound(listed.blocks, at, {}, &BlockRef::last_record);
-    if (ref == listed.blocks.end() || ref->first_record > at || !search.includes(listed.key.topic)) continue;
+    const auto after = std::ranges::upper_bound(listed.blocks, at, {}, &BlockRef::first_record);
+    if (after == listed.blocks.begin()) continue;
+    const auto ref = std::prev(after);
+    // The last record may be a packed batch.
+    if (at - ref->last_record >= kPackedMessagesMax || !search.includes(listed.key.topic)) continue;
     const auto queue = deps_.catalogs.Find(listed.key);
     if (!queue || queue->id != listed.id || ref->end <= queue->min) continue;
     const MutexLock lock(mutex_);

@@ -6,8 +6,9 @@
 #include <ctime>
 
 #include "common/base/strings.h"
-#include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
+#include "store/api/inner_batch.h"
+#include "store/api/packed_batch.h"
 #include "store/api/store_files.h"
 
 namespace orbitmq::store {
@@ -34,36 +35,8 @@ bool IsIndexFileName(std::string_view name) {
   return name.size() == 17 && name.find_first_not_of("0123456789") == std::string_view::npos;
 }
 
-struct IndexedProperties {
-  std::string_view unique_key;
-  std::string_view keys;
-  std::string_view tag;
-};
-
-// Finds all three in one pass. As in FindProperty, the last value of a repeated name wins.
-IndexedProperties IndexedPropertiesOf(std::string_view properties) {
-  IndexedProperties indexed;
-  PropertyCursor cursor(properties);
-  while (const auto entry = cursor.Next()) {
-    if (entry->name == property::kUniqueKey) indexed.unique_key = entry->value;
-    if (entry->name == property::kKeys) indexed.keys = entry->value;
-    if (entry->name == property::kTags) indexed.tag = entry->value;
-  }
-  return indexed;
-}
-
-constexpr std::string_view kTagKeyPrefix = "T#";
-
-// `kind` is empty or kTagKeyPrefix. Runs for every stored message, so it allocates only for very long keys.
-int32_t HashOfKey(std::string_view topic, std::string_view kind, std::string_view key) {
-  char text[256];
-  if (topic.size() + 1 + kind.size() + key.size() > sizeof(text))
-    return IndexKeyHash(StrCat(topic, "#", kind, key));
-  char* end = std::copy(topic.begin(), topic.end(), text);
-  *end++ = '#';
-  end = std::copy(kind.begin(), kind.end(), end);
-  return IndexKeyHash({text, std::copy(key.begin(), key.end(), end)});
-}
+// More than a query may reject before it ends.
+constexpr size_t kIdRunCandidatesMax = size_t{1} << 16;
 
 }  // namespace
 
@@ -132,31 +105,13 @@ Status KeyIndex::PutKey(int32_t hash, const MessageView& record) {
   return {};
 }
 
-Status KeyIndex::Put(const MessageView& record) {
+Status KeyIndex::Put(const MessageView& record, const PackedProperties& packed) {
   if (!enabled_ || TransactionTypeOf(record.sys_flag) == TransactionType::kRollback) return {};
   if (record.log_offset.value < newest_record_) return {};
-  int32_t present = record.log_offset.value == newest_record_ ? newest_entries_ : 0;
-  const auto put = [&](std::string_view kind, std::string_view key) -> Status {
-    if (present > 0) {
-      --present;
-      return {};
-    }
-    return PutKey(HashOfKey(record.topic, kind, key), record);
-  };
-  const IndexedProperties indexed = IndexedPropertiesOf(record.properties);
-  if (!indexed.unique_key.empty()) {
-    if (Status s = put("", indexed.unique_key); !s.ok()) return s;
-  }
-  std::string_view rest = indexed.keys;
-  while (!rest.empty()) {
-    const size_t end_of_key = std::min(rest.find(property::kKeySeparator), rest.size());
-    if (end_of_key > 0) {
-      if (Status s = put("", rest.substr(0, end_of_key)); !s.ok()) return s;
-    }
-    rest.remove_prefix(std::min(end_of_key + 1, rest.size()));
-  }
-  if (!indexed.tag.empty()) {
-    if (Status s = put(kTagKeyPrefix, indexed.tag); !s.ok()) return s;
+  const int32_t present = record.log_offset.value == newest_record_ ? newest_entries_ : 0;
+  IndexHashesOf(record, packed, hashes_);
+  for (auto i = static_cast<size_t>(present); i < hashes_.size(); ++i) {
+    if (Status s = PutKey(hashes_[i], record); !s.ok()) return s;
   }
   return {};
 }
@@ -200,29 +155,58 @@ void KeyIndex::RemoveBelow(LogOffset log_min) {
 Result<IndexHeader> KeyIndex::Find(const QueryRequest& request, IndexFile::Visitor visit) const {
   const auto current = all();
   if (current->empty()) return IndexHeader{};
-  const std::string_view kind = request.type == KeyType::kTag ? kTagKeyPrefix : "";
-  const IndexFile::Query query{.hash = HashOfKey(request.topic, kind, request.key),
-                               .begin_ms = ToEpochMillis(request.begin),
-                               .end_ms = ToEpochMillis(request.end)};
-  // Every file is considered, because the clock may have been set back between two of them.
-  for (auto it = current->rbegin(); it != current->rend(); ++it) {
-    const Result<bool> more = (*it)->Find(query, visit);
-    if (!more.ok()) return more.status();
-    if (!*more) break;
+  const auto search = [&](int32_t hash, IndexFile::Visitor visitor) -> Result<bool> {
+    const IndexFile::Query query{hash, ToEpochMillis(request.begin), ToEpochMillis(request.end)};
+    // Every file is considered, because the clock may have been set back between two of them.
+    for (auto it = current->rbegin(); it != current->rend(); ++it) {
+      if (Result<bool> more = (*it)->Find(query, visitor); !more.ok() || !*more) return more;
+    }
+    return true;
+  };
+  std::vector<LogOffset> runs;  // The packed batches that may have the key as an id, newest first.
+  const bool by_id = request.type == KeyType::kAny || request.type == KeyType::kUnique;
+  if (const auto hash = by_id ? HashOfIdRun(request.topic, request.key) : std::nullopt) {
+    const Result<bool> listed = search(*hash, [&runs](LogOffset at) {
+      runs.push_back(at);
+      return runs.size() < kIdRunCandidatesMax;
+    });
+    if (!listed.ok()) return listed.status();
   }
+  auto run = runs.begin();
+  const auto visit_runs_above = [&](LogOffset at) {
+    while (run != runs.end() && *run > at) {
+      if (!visit(*run++)) return false;
+    }
+    return true;
+  };
+  const std::string_view kind = request.type == KeyType::kTag ? kTagKeyPrefix : "";
+  const Result<bool> more = search(HashOfKey(request.topic, kind, request.key),
+                                   [&](LogOffset at) { return visit_runs_above(at) && visit(at); });
+  if (!more.ok()) return more.status();
+  if (*more) visit_runs_above(LogOffset{-1});
   return current->back()->header();
 }
 
-bool KeyIndex::Matches(const MessageView& record, const QueryRequest& request) {
-  if (record.topic != request.topic || record.store_time < request.begin || record.store_time > request.end) {
-    return false;
+BytesChain KeyIndex::MatchesIn(const Bytes& record, const MessageView& view, const QueryRequest& request) {
+  BytesChain matches;
+  if (view.topic != request.topic || view.store_time < request.begin || view.store_time > request.end)
+    return matches;
+  const auto has_key = [&request](std::string_view properties) {
+    return properties.contains(request.key) && IndexedProperties(properties).Has(request.type, request.key);
+  };
+  if (!IsPackedBatch(view.sys_flag)) {
+    if (has_key(view.properties)) matches.push_back(record);
+    return matches;
   }
-  const IndexedProperties indexed = IndexedPropertiesOf(record.properties);
-  if (request.type == KeyType::kTag) return indexed.tag == request.key;
-  if (request.type != KeyType::kKey && indexed.unique_key == request.key) return true;
-  if (request.type == KeyType::kUnique) return false;
-  const std::vector<std::string_view> keys = Split(indexed.keys, property::kKeySeparator);
-  return std::find(keys.begin(), keys.end(), request.key) != keys.end();
+  const std::vector<BatchEntry> entries = InnerMessagesOf(view);
+  BatchSplitter splitter(view);
+  for (size_t i = entries.size(); i-- > 0;) {
+    std::string single;
+    if (has_key(entries[i].properties) && BatchSplitter::Encode(splitter.ViewOf(entries[i], i), single))
+      matches.emplace_back(std::move(single));
+  }
+  if (!matches.empty() && !MaySplit(record.view(), view)) matches.clear();
+  return matches;
 }
 
 KeyIndex::Position KeyIndex::position() const {

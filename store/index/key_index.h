@@ -12,6 +12,7 @@
 #include "common/env/log.h"
 #include "store/api/message_store.h"
 #include "store/index/index_file.h"
+#include "store/index/index_keys.h"
 
 namespace orbitmq::store {
 
@@ -26,17 +27,18 @@ class KeyIndex final {
   // Indexes a record's UNIQ_KEY, KEYS and tag. Ignores records below the end of the index; for the last
   // indexed record, adds only the missing entries. Returns kResourceExhausted or kIoError if a new file
   // cannot be created; the call may be retried.
-  Status Put(const MessageView& record);
+  Status Put(const MessageView& record, const PackedProperties& packed);
   Status WriteOut(IndexFile::WriteMode mode);
   Status Sync();
   void RemoveBelow(LogOffset log_min);
 
   // Calls `visit` with the log offsets of candidate records (see IndexFile::Visitor), newest first and
-  // possibly with duplicates. Check each candidate with Matches. Returns the header of the newest file, or
+  // possibly with duplicates. Check each candidate with MatchesIn. Returns the header of the newest file, or
   // the error that made the search incomplete.
   Result<IndexHeader> Find(const QueryRequest& request, IndexFile::Visitor visit) const;
-  // Whether the record matches the request's topic, key and time range.
-  static bool Matches(const MessageView& record, const QueryRequest& request);
+  // The record if it matches the request's topic, key and time range. For a packed batch, the messages that
+  // do, as separate records and newest first. `view` is the decoded `record`.
+  static BytesChain MatchesIn(const Bytes& record, const MessageView& view, const QueryRequest& request);
 
   // --- checkpoints and recovery
   // The end of the index: the last file's name and header; empty without files.
@@ -83,6 +85,7 @@ class KeyIndex final {
   // file could not be created or was lost in a crash.
   int64_t newest_record_ = -1;
   int32_t newest_entries_ = 0;
+  std::vector<int32_t> hashes_;           // Saves Put an allocation.
   std::weak_ptr<IndexFile> last_synced_;  // The active file at the last Sync. Owned by the disk executor.
   mutable Mutex mutex_;
   std::shared_ptr<const Files> index_files_ ORBITMQ_GUARDED_BY(mutex_);

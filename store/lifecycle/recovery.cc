@@ -484,7 +484,7 @@ Status Recovery::AddToQueueAndIndex(const MessageView& record) {
     if (added.ok()) return {};
     if (Status s = DeferIfDiskFull(added); !s.ok()) return s;
   }
-  (void)deps_.builder.PutIntoQueue(record);
+  (void)deps_.builder.PutIntoQueue(record, PackedPropertiesOf(record));
   return ++buffered_units_ > kBufferedUnitsMax ? out_.disk_full : Status();
 }
 

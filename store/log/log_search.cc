@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/base/strings.h"
+#include "common/message/sys_flag.h"
 #include "store/log/log_scanner.h"
 
 namespace orbitmq::store {
@@ -123,6 +124,27 @@ Result<std::optional<LogOffset>> FindRecordAfter(const CommitLog& log, LogOffset
     }
   }
   return std::optional<LogOffset>();
+}
+
+// A message's log offset is that of its batch plus its index. No other head in reach states its own position
+// (LogWriter's invariant 5).
+LogOffset FindPackedBatch(const CommitLog& log, LogOffset message) {
+  const LogOffset end = log.addressable();
+  const auto segment = message < end ? log.Find(message) : nullptr;
+  if (segment == nullptr) return message;
+  const LogOffset from = std::max(segment->begin(), message - (kPackedMessagesMax - 1));
+  const LogOffset to = std::min({segment->end(), end, message + kChunkOverlap});
+  const auto bytes = log.Read(from, static_cast<size_t>(to - from));
+  if (!bytes.ok()) return message;
+  const std::string_view window = bytes->view();
+  for (size_t i = FindRecordBegin(window, 0); i != window.npos; i = FindRecordBegin(window, i + 1)) {
+    const auto head = ReadRecordHead(window.substr(i));
+    const LogOffset at = from + static_cast<int64_t>(i);
+    if (head && head->log_offset == at && IsPackedBatch(head->sys_flag) && at <= message &&
+        message - at < PackedCountOf(head->flag))
+      return at;
+  }
+  return message;
 }
 
 }  // namespace orbitmq::store

@@ -34,4 +34,7 @@ using HeadFilter = std::function<LogOffset(LogOffset head)>;
 Result<std::optional<LogOffset>> FindRecordAfter(const CommitLog& log, LogOffset corrupt,
                                                  const CrcRanges& ranges, const HeadFilter& filter = {});
 
+// See MessageStore::RecordStartOf.
+LogOffset FindPackedBatch(const CommitLog& log, LogOffset message);
+
 }  // namespace orbitmq::store

@@ -71,7 +71,7 @@ std::string& ConsumeQueue::tail() {
   return *tail_;
 }
 
-void ConsumeQueue::Add(const BatchUnit& record) {
+void ConsumeQueue::Add(const BatchUnit& record, std::span<const int64_t> tags_codes) {
   ORBITMQ_DCHECK(min_ <= max_ && std::ssize(tail()) == (max_ - written_) * files_.unit_bytes,
                  "the tail holds exactly the units that are not in the files");
   const QueueUnit& unit = record.unit;
@@ -89,11 +89,11 @@ void ConsumeQueue::Add(const BatchUnit& record) {
     ++max_;
     return;
   }
-  for (int32_t i = 0; i < record.count; ++i) EncodeUnit(unit, tail());
+  EncodeUnits(record, record.first, tags_codes, tail());
   max_ += record.count;
 }
 
-ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record) {
+ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record, std::span<const int64_t> tags_codes) {
   PutResult result;
   const QueueOffset at = record.first;
   const int64_t end = record.unit.log_offset.value + record.unit.record_bytes;
@@ -121,7 +121,7 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record) {
     result.bounds_became_dirty = MarkBoundsDirty();
     result.became_dirty = before == 0;
     if (result.outcome == PutOutcome::kStored) {
-      Add(record);
+      Add(record, tags_codes);
       result.reached_write_threshold = before < kLargeTailBytes && tail_->size() >= kLargeTailBytes;
       return result;
     }
@@ -133,7 +133,7 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record) {
   removed_ = needs_clearing_ = false;
   min_ = max_ = written_ = first_recent_ = first_in_span_ = 0;
   tail().clear();
-  Add(record);
+  Add(record, tags_codes);
   return result;
 }
 

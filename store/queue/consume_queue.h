@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,14 +36,14 @@ struct QueueBounds {
 //
 // A batch queue (docs/internals/store-format/indexes.md "Batch queues") has one longer unit per record, so
 // its unit numbers are not queue offsets. This is transparent to readers, which get a copy of the record's
-// unit for each message in it. An ordinary queue also accepts inner batches, by storing the unit once per
-// message. A slave needs this when it receives a topic's first message before the topic's configuration.
+// unit for each message in it. An ordinary queue stores the unit of an inner batch once per message, with
+// the message's own tags code if the batch is packed.
 //
 // Threads: Put, WriteOut, ClearStaleUnits on the dispatch executor (recovery before that); RemoveExpired on
 // the disk executor; AdvanceMin on either; reads from any thread. Invariants:
 //   1. Unit n is stored at byte n * 20.
 //   2. [min, max) is readable: from the files below `written_`, and from the tail above it.
-//   3. Log offsets increase.
+//   3. Log offsets increase from one record to the next.
 class ConsumeQueue final {
  public:
   // `number` must be unique among all queues, including deleted ones, since the store was opened.
@@ -77,7 +78,8 @@ class ConsumeQueue final {
     bool reached_write_threshold = false;
     bool bounds_became_dirty = false;
   };
-  PutResult Put(const BatchUnit& record);
+  // See EncodeUnits for `tags_codes`.
+  PutResult Put(const BatchUnit& record, std::span<const int64_t> tags_codes = {});
   PutResult Put(const QueueUnit& unit, QueueOffset at) { return Put(BatchUnit{unit, at}); }
 
   // Up to `count` units starting at `from`. They end before the first unreadable or zeroed one.
@@ -173,7 +175,7 @@ class ConsumeQueue final {
   Result<std::vector<QueueUnit>> TryReadUnits(QueueOffset from, size_t count) const;  // By unit number.
   Status LoadBatchOffsetRange();
   Status WriteBatchEndChecksum() const;
-  void Add(const BatchUnit& record) ORBITMQ_REQUIRES(mutex_);
+  void Add(const BatchUnit& record, std::span<const int64_t> tags_codes) ORBITMQ_REQUIRES(mutex_);
   int64_t FirstRecentAt(int64_t log_end) const ORBITMQ_REQUIRES(mutex_);
   bool MarkBoundsDirty() ORBITMQ_REQUIRES(mutex_);
   std::string& tail() ORBITMQ_REQUIRES(mutex_);

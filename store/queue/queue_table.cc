@@ -181,7 +181,8 @@ std::shared_ptr<ConsumeQueue> QueueTable::GetOrCreate(QueueFiles& kind, std::str
   return *queues.insert(at, std::make_shared<ConsumeQueue>(kind, it->second.name, id, number));
 }
 
-ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, BatchUnit record, Record kind) {
+ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, BatchUnit record, Record kind,
+                                         std::span<const int64_t> tags_codes) {
   QueueUnit& unit = record.unit;
   std::shared_ptr<ConsumeQueue>& queue =
       recent_queues_[(static_cast<size_t>(id) + topic.size()) % recent_queues_.size()];
@@ -196,7 +197,7 @@ ConsumeQueue::PutOutcome QueueTable::Put(std::string_view topic, QueueId id, Bat
     queue = CreateFor(kind, topic, id);
   }
   if (kind == Record::kInnerBatch && !queue->batched()) unit.tags_code = kTagsInRecord;
-  const ConsumeQueue::PutResult result = queue->Put(record);
+  const ConsumeQueue::PutResult result = queue->Put(record, tags_codes);
   if (result.outcome == ConsumeQueue::PutOutcome::kRejected) {
     ordinary_files_.log.Error(
         "record's queue offset is inconsistent with its queue; consumers will not see it",

@@ -42,7 +42,8 @@ class QueueTable final {
 
   // Creates the queue if it is missing. kRejected if the topic is not a valid directory name.
   enum class Record : uint8_t { kSingle, kInnerBatch };
-  ConsumeQueue::PutOutcome Put(std::string_view topic, QueueId id, BatchUnit record, Record kind);
+  ConsumeQueue::PutOutcome Put(std::string_view topic, QueueId id, BatchUnit record, Record kind,
+                               std::span<const int64_t> tags_codes = {});
 
   // Creates an empty light queue if it is missing. It has no files; only the checkpoint lists it.
   void Reserve(std::string_view light_queue);

@@ -8,12 +8,31 @@
 
 namespace orbitmq::store {
 
-void EncodeUnit(const QueueUnit& unit, std::string& out) {
-  char raw[kUnitBytes];
+namespace {
+
+void StoreUnit(const QueueUnit& unit, char* raw) {
   StoreBigEndian<int64_t>(raw, unit.log_offset.value);
   StoreBigEndian<int32_t>(raw + 8, unit.record_bytes);
   StoreBigEndian<int64_t>(raw + 12, unit.tags_code);
+}
+
+}  // namespace
+
+void EncodeUnit(const QueueUnit& unit, std::string& out) {
+  char raw[kUnitBytes];
+  StoreUnit(unit, raw);
   out.append(raw, sizeof(raw));
+}
+
+void EncodeUnits(const BatchUnit& record, QueueOffset from, std::span<const int64_t> tags_codes,
+                 std::string& out) {
+  size_t at = out.size();
+  out.resize(at + static_cast<size_t>((record.end() - from) * kUnitBytes));
+  QueueUnit unit = record.unit;
+  for (auto i = static_cast<size_t>(from - record.first); at < out.size(); ++i, at += kUnitBytes) {
+    if (!tags_codes.empty()) unit.tags_code = tags_codes[i];
+    StoreUnit(unit, out.data() + at);
+  }
 }
 
 QueueUnit DecodeUnit(const char* bytes) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "store/api/message_store.h"
@@ -41,6 +42,10 @@ struct BatchUnit {
   WallTime store_time{};
   QueueOffset end() const { return first + count; }
 };
+// Encodes the units that `record` has in an ordinary queue, from offset `from` on. `tags_codes` is empty, or
+// has a code for each message.
+void EncodeUnits(const BatchUnit& record, QueueOffset from, std::span<const int64_t> tags_codes,
+                 std::string& out);
 inline constexpr int64_t kBatchUnitBytes = 46;
 void EncodeBatchUnit(const BatchUnit& batch, std::string& out);
 // Corrects a flipped bit in the offsets if the unit has a checksum.

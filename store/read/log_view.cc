@@ -2,6 +2,7 @@
 #include "store/read/log_view.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/strings.h"
 
@@ -20,11 +21,12 @@ LogOffset WindowEnd(std::span<const QueueUnit> units, LogOffset limit) {
   const LogOffset begin = units.front().log_offset;
   LogOffset end = EndOf(units.front());
   int64_t used = 0;
+  LogOffset previous{-1};  // The units of a batch have the same record.
   for (const QueueUnit& unit : units) {
     const LogOffset here = EndOf(unit);
     if (unit.record_bytes <= 0 || unit.log_offset < begin || here > limit) break;
     if (here - begin > kWindowBytesMax) break;
-    used += unit.record_bytes;
+    if (std::exchange(previous, unit.log_offset) != unit.log_offset) used += unit.record_bytes;
     if (used * 2 >= here - begin) end = std::max(end, here);
   }
   return end;

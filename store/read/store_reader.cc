@@ -13,6 +13,7 @@
 #include "common/message/sys_flag.h"
 #include "store/api/inner_batch.h"
 #include "store/api/limits.h"
+#include "store/api/packed_batch.h"
 #include "store/api/record_integrity.h"
 #include "store/log/log_search.h"
 #include "store/queue/light_queues.h"
@@ -83,7 +84,10 @@ bool HoldsMessage(const MessageView& record, const ConsumeQueue& queue, QueueOff
 
 // A corrupt sector that begins inside a tags code also covers the next unit.
 bool IsFollowedInOrder(std::span<const QueueUnit> units, LogOffset log_end) {
-  return units.size() > 1 && units[0].log_offset < units[1].log_offset && units[1].log_offset < log_end;
+  if (units.size() < 2 || units[1].log_offset >= log_end) return false;
+  // The messages of a packed batch have the same record.
+  return units[0].log_offset < units[1].log_offset ||
+         (units[0].log_offset == units[1].log_offset && units[0].record_bytes == units[1].record_bytes);
 }
 
 }  // namespace
@@ -136,10 +140,15 @@ struct StoreReader::Scan {
   }
 
   void Add(Bytes record, bool cold) {
+    Count(record.size(), cold);
+    slice.records.push_back(std::move(record));
+  }
+
+  // The caller adds the record itself.
+  void Count(size_t record_bytes, bool cold) {
     slice.status = ReadStatus::kFound;
     slice.cold = slice.cold || cold;
-    bytes += record.size();
-    slice.records.push_back(std::move(record));
+    bytes += record_bytes;
     slice.offsets.push_back(at);
     ++slice.record_count;
     ++slice.message_count;
@@ -148,13 +157,12 @@ struct StoreReader::Scan {
   // Adds the matching messages of a record that cannot be filtered by its unit alone. Leaves `at` at
   // the last message processed.
   void Filter(const Bytes& record, const MessageView& view, bool cold) {
-    const bool whole = limits.whole_batches && filter == nullptr && at == view.queue_offset;
+    const bool accepted = IsPackedBatch(view.sys_flag) ? limits.whole_packed_batches : limits.whole_batches;
+    const bool whole = accepted && filter == nullptr && at == view.queue_offset;
     const auto messages = whole ? std::vector<BatchEntry>() : InnerMessagesOf(view);
     const int32_t count = MessageCountOf(view);
     const bool inside = at >= view.queue_offset && at.value - count < view.queue_offset.value;
-    if (inside && !messages.empty()) {
-      return SplitBatch(view, std::span(messages).subspan(static_cast<size_t>(at - view.queue_offset)), cold);
-    }
+    if (inside && !messages.empty()) return SplitBatch(view, messages, cold);
     if (Matches(view.properties, view.body)) {
       Add(record, cold);
       slice.message_count += count - 1;
@@ -162,19 +170,26 @@ struct StoreReader::Scan {
     if (inside) at = view.queue_offset + (count - 1);
   }
 
+  // The new records share one buffer.
   void SplitBatch(const MessageView& batch, std::span<const BatchEntry> messages, bool cold) {
-    for (size_t i = 0; i < messages.size() && !full; ++i) {
-      const BatchEntry& message = messages[i];
-      full = i > 0 && !Fits(message.body.size(), cold);
-      if (full) return;
-      if (i > 0) at += 1;
-      if (!Matches(message.properties, message.body)) continue;
-      RecordDraft single{.bytes = {}, .record_count = 0, .crc = RecordCrc::kNone};
-      // Fails only for a message that no response could carry.
-      if (!AppendRecord(FieldsOf(AsSingle(batch, message)), single).ok()) continue;
-      PatchRecord(single.bytes.data(), {at, batch.log_offset, batch.store_time}, single.crc);
-      Add(Bytes(std::move(single.bytes)), cold);
+    const auto first = static_cast<size_t>(at - batch.queue_offset);
+    BatchSplitter splitter(batch);
+    std::string records;
+    for (size_t i = first; i < messages.size() && !full; ++i) {
+      full = i > first && !Fits(messages[i].body.size(), cold);
+      if (full) break;
+      const MessageView message = splitter.ViewOf(messages[i], i);
+      at = message.queue_offset;
+      const size_t before = records.size();
+      if (!Matches(message.properties, message.body) || !BatchSplitter::Encode(message, records)) continue;
+      Count(records.size() - before, cold);
+      const auto left = static_cast<size_t>(std::max(0, limits.messages_max - slice.message_count));
+      if (before == 0 && filter == nullptr && IsPackedBatch(batch.sys_flag))
+        records.reserve(records.size() * (1 + std::min(left, messages.size() - 1 - i)));
     }
+    const Bytes all(std::move(records));
+    for (size_t position = 0; position < all.size(); position += slice.records.back().size())
+      slice.records.push_back(all.Slice(position, LoadBigEndian<uint32_t>(all.data() + position)));
   }
 };
 
@@ -339,7 +354,8 @@ Status StoreReader::Verify(std::string_view record, const MessageView& view, con
   if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(view.log_offset, "the body CRC is wrong");
   if (integrity != RecordIntegrity::kSuspect || deps_.options.record_crc == RecordCrc::kNone) return {};
   const CommitLog& log = deps_.commit_log;
-  if (!scan.shared_thread && !IsSuspectCorrupt(log, crc_ranges_at_startup_, view, log.appended())) return {};
+  const bool may_be_stale = !scan.shared_thread && !IsPackedBatch(view.sys_flag);
+  if (may_be_stale && !IsSuspectCorrupt(log, crc_ranges_at_startup_, view, log.appended())) return {};
   return {StatusCode::kCorrupt,
           StrCat("the record CRC is wrong at log offset ", view.log_offset.value,
                  "; replace this replica. Without an intact copy, enabledAppendPropCRC=false accepts it")};
@@ -411,7 +427,7 @@ bool StoreReader::CheckAndAdd(Bytes record, const QueueUnit& unit, bool rejected
     return true;
   }
   if (Status s = Verify(record.view(), *view, scan); !s.ok()) return StopAt(scan, std::move(s));
-  if (rejected) failures_.WarnOfTagsCode(scan.queue->key(), scan.at);
+  if (rejected && !batch) failures_.WarnOfTagsCode(scan.queue->key(), scan.at);
   if (rejected || batch || unit.tags_code == kTagsInRecord ||
       (scan.filter != nullptr && scan.filter->codes() == nullptr)) {
     scan.Filter(record, *view, scan.IsCold(unit));
@@ -454,11 +470,7 @@ Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {
   Status incomplete;
   size_t unmatched_bytes = 0;
   size_t filtered = 0;
-  LogOffset previous{-1};
-  const Result<IndexHeader> last = deps_.index.Find(request, [&](LogOffset at) {
-    if (std::exchange(previous, at) == at) return true;  // The entries of a record's keys are adjacent.
-    // Index entries may outlive their records. The remaining candidates are older still.
-    if (at.value >= 0 && at < deps_.commit_log.min()) return false;
+  const auto has_room = [&] {
     if (records.size() == wanted) {
       incomplete = QueryLimitError(StrCat(wanted, " matches"));
     } else if (filtered == limits::kQueryFilteredRecordsMax) {
@@ -466,7 +478,14 @@ Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {
     } else if (unmatched_bytes >= kQueryUnmatchedBytesMax) {
       incomplete = QueryLimitError("too many records with similar keys");
     }
-    if (!incomplete.ok()) return false;
+    return incomplete.ok();
+  };
+  LogOffset previous{-1};
+  const Result<IndexHeader> last = deps_.index.Find(request, [&](LogOffset at) {
+    if (std::exchange(previous, at) == at) return true;  // The entries of a record's keys are adjacent.
+    // Index entries may outlive their records. The remaining candidates are older still.
+    if (at.value >= 0 && at < deps_.commit_log.min()) return false;
+    if (!has_room()) return false;
     auto record = ReadAt(at);
     const StatusCode code = record.status().code();
     if (!record.ok() && code != StatusCode::kNotFound && code != StatusCode::kInvalidArgument) {
@@ -475,14 +494,16 @@ Result<QueryReply> StoreReader::Query(const QueryRequest& request) const {
     }
     const auto view =
         record.ok() ? DecodeMessage(record->view(), BodyCheck::kTrust) : Result<MessageView>(record.status());
-    if (view.ok() && KeyIndex::Matches(*view, request)) {
-      if (!request.filter || request.filter(*view)) {
-        records.push_back(*std::move(record));
-        return true;
+    const size_t before = records.size();
+    for (Bytes& match : view.ok() ? KeyIndex::MatchesIn(*record, *view, request) : BytesChain()) {
+      if (!has_room()) return false;
+      if (!request.filter || request.filter(*DecodeMessage(match.view(), BodyCheck::kTrust))) {
+        records.push_back(std::move(match));
+      } else {
+        ++filtered;
       }
-      ++filtered;
     }
-    unmatched_bytes += kLookupCostBytes + (record.ok() ? record->size() : 0);
+    if (records.size() == before) unmatched_bytes += kLookupCostBytes + (record.ok() ? record->size() : 0);
     return true;
   });
   if (!last.ok()) return last.status();

@@ -55,10 +55,10 @@ void QueueRebuild::FindAnchor() {
 Result<Progress> QueueRebuild::Add(const MessageView& record) {
   const auto first = FirstOffsetIn(record, queue_->topic(), queue_->id());
   if (!first || first->value > kQueueOffsetMax || !IsQueued(record.sys_flag)) return Progress::kMore;
-  const BatchUnit unit{{record.log_offset, record.total_bytes, TagsCodeOf(record, options_.delay_levels)},
-                       *first,
-                       MessageCountOf(record),
-                       record.store_time};
+  const bool tags_in_record = IsInnerBatch(record.sys_flag) && !queue_->batched();
+  const int64_t tags_code = tags_in_record ? kTagsInRecord : TagsCodeOf(record, options_.delay_levels);
+  const BatchUnit unit{
+      {record.log_offset, record.total_bytes, tags_code}, *first, MessageCountOf(record), record.store_time};
   if (*first != next_) {
     if (anchored_ && next_)
       return Status(StatusCode::kNotFound, StrCat("the log has no record for offset ", next_->value));
@@ -68,7 +68,7 @@ Result<Progress> QueueRebuild::Add(const MessageView& record) {
     if (*first > begin_ || unit.end() <= begin_) return Progress::kMore;
   }
   const bool past_suspect = next_unit() > suspect_unit_;
-  const bool matches = Append(unit);
+  const bool matches = Append(unit, PackedTagsCodesOf(record, PackedPropertiesOf(record)));
   changed_ = changed_ || !matches;
   next_ = unit.end();
   const bool complete = (matches && past_suspect) || RecordEndOf(unit.unit) >= queue_end_;
@@ -76,7 +76,7 @@ Result<Progress> QueueRebuild::Add(const MessageView& record) {
   return complete || large ? Progress::kIdle : Progress::kMore;
 }
 
-bool QueueRebuild::Append(const BatchUnit& unit) {
+bool QueueRebuild::Append(const BatchUnit& unit, std::span<const int64_t> tags_codes) {
   const auto has_position = [&unit](const QueueUnit& stored) {
     return stored.log_offset == unit.unit.log_offset && stored.record_bytes == unit.unit.record_bytes;
   };
@@ -87,7 +87,7 @@ bool QueueRebuild::Append(const BatchUnit& unit) {
   }
   const QueueOffset from = std::max(begin_, unit.first);
   const auto count = static_cast<size_t>(unit.end() - from);
-  for (size_t i = 0; i < count; ++i) EncodeUnit(unit.unit, units_);
+  EncodeUnits(unit, from, tags_codes, units_);
   const auto stored = queue_->ReadUnits(from, count);
   return stored.size() == count && std::ranges::all_of(stored, has_position);
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "common/env/coalesced_task.h"
@@ -38,7 +39,7 @@ class QueueRebuild final {
   void FindAnchor();
   int64_t next_unit() const { return first_unit_ + std::ssize(units_) / unit_bytes_; }
   // Returns whether the queue already has these units.
-  bool Append(const BatchUnit& unit);
+  bool Append(const BatchUnit& unit, std::span<const int64_t> tags_codes);
 
   const std::shared_ptr<ConsumeQueue> queue_;
   const StoreOptions& options_;

@@ -240,7 +240,8 @@ Status Dispatcher::DispatchOne(const MessageView& record) {
                       .properties = record.properties,
                       .body_crc = record.body_crc,
                       .born_host = record.born_host,
-                      .batch = IsInnerBatch(record.sys_flag)});
+                      .batch = IsInnerBatch(record.sys_flag),
+                      .packed_tags_codes = result->packed_tags_codes});
   };
   if (result->entered_queue) announce(record.topic, record.queue_id, record.queue_offset);
   for (const LightQueuePosition& position : result->lmq_positions)

@@ -180,13 +180,19 @@ void LogWriter::Stage(WriteBatch& write_batch, AppendRequest& request, RecordDra
   for (int32_t i = 0; i < draft.record_count; ++i) {
     const auto head = ReadRecordHead(std::string_view(draft.bytes).substr(at));
     ORBITMQ_CHECK(head.has_value(), "a draft holds fewer records than its record_count");
-    staged.receipt.log_offsets.push_back(write_batch.end);
+    const int32_t offsets = IsPackedBatch(head->sys_flag) ? PackedCountOf(head->flag) : 1;
+    for (int32_t index = 0; index < offsets; ++index)
+      staged.receipt.log_offsets.push_back(write_batch.end + index);
+    if (queued && offsets > 1) {
+      (void)offsets_.Allocate(request.queue, offsets - 1);
+      staged.queue_offsets_allocated += offsets - 1;
+    }
     PatchRecord(draft.bytes.data() + at,
                 {.queue_offset = next, .log_offset = write_batch.end, .store_time = write_batch.store_time},
                 draft.crc);
     at += static_cast<size_t>(head->total_bytes);
     write_batch.end += head->total_bytes;
-    if (queued) next += 1;
+    if (queued) next += offsets;
   }
   ORBITMQ_CHECK(at == draft.bytes.size(), "a draft holds more bytes than its records");
   staged.end = write_batch.end;
@@ -265,7 +271,7 @@ void LogWriter::FailBatch(WriteBatch& write_batch, const Status& why) {
 
 void LogWriter::Complete(StagedAppend& staged, MonoTime now) {
   AppendRequest& request = *staged.request;
-  append_count_.fetch_add(request.draft.record_count, std::memory_order_relaxed);
+  append_count_.fetch_add(static_cast<int64_t>(staged.receipt.log_offsets.size()), std::memory_order_relaxed);
   const bool needs_flush =
       request.durability == Durability::kFlushed ||
       (request.durability == Durability::kStoreDefault && deps_.options.flush_mode == FlushMode::kSync);

@@ -35,18 +35,30 @@ int64_t TagsCodeOf(const MessageView& record, const std::vector<Duration>& delay
   return TagsCode(FindProperty(record.properties, property::kTags).value_or(""));
 }
 
-QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record) {
+std::vector<int64_t> PackedTagsCodesOf(const MessageView& record, const PackedProperties& packed) {
+  if (!IsPackedBatch(record.sys_flag)) return {};
+  // If the body is corrupt, readers must find that out instead of filtering the record away.
+  std::vector<int64_t> codes(static_cast<size_t>(MessageCountOf(record)), kTagsInRecord);
+  std::ranges::transform(packed, codes.begin(), TagsCode, &IndexedProperties::tag);
+  return codes;
+}
+
+QueueBuilder::AddResult QueueBuilder::PutIntoQueue(const MessageView& record,
+                                                   const PackedProperties& packed) {
   queues_.clock_setbacks().Observe(record.log_offset, record.store_time);
   AddResult result;
   if (!IsQueued(record.sys_flag)) return result;
   using Record = QueueTable::Record;
-  const Record kind = IsInnerBatch(record.sys_flag) ? Record::kInnerBatch : Record::kSingle;
-  if (kind == Record::kInnerBatch) result.message_count = MessageCountOf(record);
+  const bool for_batch_queue = IsInnerBatch(record.sys_flag) && !IsPackedBatch(record.sys_flag);
+  const Record kind = for_batch_queue ? Record::kInnerBatch : Record::kSingle;
+  result.message_count = MessageCountOf(record);
+  result.packed_tags_codes = PackedTagsCodesOf(record, packed);
   result.tags_code = TagsCodeOf(record, options_.delay_levels);
   const auto enter = [&](std::string_view topic, QueueId id, QueueOffset at) {
     if (deleted_.Covers(topic, record)) return false;
     const QueueUnit unit{record.log_offset, record.total_bytes, result.tags_code};
-    const auto outcome = queues_.Put(topic, id, {unit, at, result.message_count, record.store_time}, kind);
+    const auto outcome = queues_.Put(topic, id, {unit, at, result.message_count, record.store_time}, kind,
+                                     result.packed_tags_codes);
     return outcome == ConsumeQueue::PutOutcome::kStored ||
            outcome == ConsumeQueue::PutOutcome::kTopicRecreated;
   };
@@ -77,8 +89,9 @@ void QueueBuilder::ReserveLightQueues(const MessageView& record) {
 }
 
 Result<QueueBuilder::AddResult> QueueBuilder::AddToQueueAndIndex(const MessageView& record) {
-  if (Status s = index_.Put(record); !s.ok()) return s;
-  return PutIntoQueue(record);
+  const PackedProperties packed = PackedPropertiesOf(record);
+  if (Status s = index_.Put(record, packed); !s.ok()) return s;
+  return PutIntoQueue(record, packed);
 }
 
 }  // namespace orbitmq::store

@@ -13,6 +13,9 @@ namespace orbitmq::store {
 // time (epoch ms) at which it is due.
 int64_t TagsCodeOf(const MessageView& record, const std::vector<Duration>& delay_levels);
 
+// The tags codes of the messages in a packed batch. Empty for other records.
+std::vector<int64_t> PackedTagsCodesOf(const MessageView& record, const PackedProperties& packed);
+
 // Adds a log record to its ConsumeQueue and the index. Dispatch and recovery share this code, so that a
 // rebuilt queue is identical to the original. Threads: the dispatch executor (recovery before that).
 class QueueBuilder final {
@@ -25,13 +28,14 @@ class QueueBuilder final {
     bool entered_queue = false;
     int64_t tags_code = 0;
     int32_t message_count = 1;
+    std::vector<int64_t> packed_tags_codes{};
     std::vector<LightQueuePosition> lmq_positions{};  // The light queues that the record was added to.
   };
   // Idempotent. After an error the record is in no queue yet, so retry later with the same record: the call
   // that succeeds is the one that reports `entered_queue`.
   Result<AddResult> AddToQueueAndIndex(const MessageView& record);
   // The second half of AddToQueueAndIndex, which needs no disk space. Idempotent.
-  AddResult PutIntoQueue(const MessageView& record);
+  AddResult PutIntoQueue(const MessageView& record, const PackedProperties& packed);
 
  private:
   void ReserveLightQueues(const MessageView& record);

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqstore/dump.h"
 
+#include <algorithm>
 #include <cinttypes>
+#include <vector>
 
 #include "common/base/base64.h"
+#include "common/base/crc32.h"
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
 #include "common/base/time_text.h"
@@ -11,6 +14,8 @@
 #include "common/message/compression.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
+#include "store/api/inner_batch.h"
+#include "store/api/packed_batch.h"
 #include "tools/mqstore/log_walk.h"
 #include "tools/mqstore/progress.h"
 
@@ -137,12 +142,19 @@ Result<DumpResult> DumpStore(StoreDirectory& store, const DumpFilter& filter, Bo
     }
     if (++seen % kDumpRecordsPerStep == 0) bar.Show(walk.position() - begin);
     if (filter.to_offset && walk.record().log_offset >= *filter.to_offset) break;
-    if (!Matches(walk.record(), filter)) continue;
-    const std::string line = TerminalSafeJson(RecordJson(walk.record(), form).text()) + "\n";
-    if (std::fputs(line.c_str(), out) < 0) {
-      return Status(StatusCode::kIoError, "cannot write the output (disk full or pipe closed?)");
+    const MessageView& record = walk.record();
+    const auto packed =
+        IsPackedBatch(record.sys_flag) ? store::InnerMessagesOf(record) : std::vector<BatchEntry>();
+    store::BatchSplitter splitter(record);
+    for (size_t i = 0; i < std::max<size_t>(packed.size(), 1) && result.printed < filter.limit; ++i) {
+      MessageView message = packed.empty() ? record : splitter.ViewOf(packed[i], i);
+      if (!Matches(message, filter)) continue;
+      if (!packed.empty()) message.body_crc = BodyCrc(message.body);
+      const std::string line = TerminalSafeJson(RecordJson(message, form).text()) + "\n";
+      if (std::fputs(line.c_str(), out) < 0)
+        return Status(StatusCode::kIoError, "cannot write the output (disk full or pipe closed?)");
+      ++result.printed;
     }
-    ++result.printed;
   }
   if (std::fflush(out) != 0) return Status(StatusCode::kIoError, "cannot write the output");
   return result;

@@ -8,6 +8,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
 #include "store/api/store_files.h"
+#include "store/index/index_keys.h"
 #include "store/index/key_index.h"
 
 namespace orbitmq::tools {
@@ -26,6 +27,11 @@ struct KeyHashes {
 
 KeyHashes HashesOf(const MessageView& record) {
   KeyHashes hashes;
+  if (IsPackedBatch(record.sys_flag)) {
+    store::IndexHashesOf(record, store::PackedPropertiesOf(record), hashes.required);
+    hashes.allowed = hashes.required;
+    return hashes;
+  }
   const auto hash = [&record](std::string_view key) {
     return store::IndexKeyHash(StrCat(record.topic, "#", key));
   };

@@ -157,7 +157,11 @@ void QueueCheck::CheckRecord(const MessageView& record, QueueKey key, int64_t at
   queue.next = end;
   ends_[key] = {end};
   if (!queue.layout.batched()) {
-    for (queue.next_unit = at; queue.next_unit < end;) Compare(record, key, queue);
+    const std::vector<int64_t> codes = store::PackedTagsCodesOf(record, store::PackedPropertiesOf(record));
+    for (queue.next_unit = at; queue.next_unit < end;) {
+      const auto index = static_cast<size_t>(queue.next_unit - at);
+      Compare(record, key, queue, codes.empty() ? std::nullopt : std::optional(codes[index]));
+    }
     return;
   }
   if (queue.next_unit < 0) {
@@ -168,11 +172,12 @@ void QueueCheck::CheckRecord(const MessageView& record, QueueKey key, int64_t at
       ++queue.next_unit;
     }
   }
-  Compare(record, key, queue);
+  Compare(record, key, queue, std::nullopt);
 }
 
 // Compares the record with the next entry of the queue.
-void QueueCheck::Compare(const MessageView& record, const QueueKey& key, Queue& queue) {
+void QueueCheck::Compare(const MessageView& record, const QueueKey& key, Queue& queue,
+                         std::optional<int64_t> packed_tags_code) {
   ++checked_count_;
   const int64_t at = queue.next_unit++;
   queue.first_unit = std::min(queue.first_unit, at);
@@ -189,8 +194,10 @@ void QueueCheck::Compare(const MessageView& record, const QueueKey& key, Queue& 
   }
   const store::QueueUnit* const unit = &entry->unit;
   // Entries of the schedule topic contain times that depend on messageDelayLevel, which may have changed.
-  const bool same_tags = key.topic == names::kScheduleTopic || store::IsInnerBatch(record.sys_flag) ||
-                         unit->tags_code == store::TagsCodeOf(record, store_.options().delay_levels);
+  const bool same_tags =
+      packed_tags_code ? unit->tags_code == *packed_tags_code
+                       : key.topic == names::kScheduleTopic || store::IsInnerBatch(record.sys_flag) ||
+                             unit->tags_code == store::TagsCodeOf(record, store_.options().delay_levels);
   if (unit->log_offset == record.log_offset && unit->record_bytes == record.total_bytes && same_tags) return;
   AddMismatch(
       queue.wrong, at,

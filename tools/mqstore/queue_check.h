@@ -76,7 +76,8 @@ class QueueCheck final {
   static void AddMismatch(Mismatch& mismatch, int64_t unit, std::string_view what);
   Status Load(const Layout& layout);
   void CheckRecord(const MessageView& record, QueueKey key, int64_t at);
-  void Compare(const MessageView& record, const QueueKey& key, Queue& queue);
+  void Compare(const MessageView& record, const QueueKey& key, Queue& queue,
+               std::optional<int64_t> packed_tags_code);
   std::optional<store::BatchUnit> UnitAt(const QueueKey& key, Queue& queue, int64_t unit);
   std::string FileOf(const QueueKey& key, int64_t unit) const;
   std::set<std::string> LostLiteQueues(const std::vector<store::QueueBounds>& checkpointed) const;
