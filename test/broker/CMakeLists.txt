@@ -91,6 +91,7 @@ orbitmq_test(NAME broker_features_test
     requests/assignment_test.cc
     requests/dead_letters_test.cc
     requests/group_start_test.cc
+    requests/packed_batches_test.cc
     service/retention_hold_test.cc
     service/retention_poll_test.cc
     service/set_aside_test.cc

@@ -51,6 +51,7 @@ orbitmq_test(NAME served_client_test
     group/offset_reset_test.cc
     group/slow_link_test.cc
     group/store_life_test.cc
+    message/packed_messages_test.cc
     pop/lite_topics_test.cc
     pop/pop_consumers_test.cc
     pop/pop_prefetch_test.cc

@@ -2,6 +2,7 @@
 #include "test/sim/cluster.h"
 
 #include "common/base/strings.h"
+#include "common/env/format_level.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
 #include "remoting/protocol/headers/headers.h"
@@ -83,6 +84,7 @@ void Cluster::AddBrokers(uint64_t seed) {
   for (size_t i = 0; i < kBrokerCount; ++i) {
     const std::string ip = StrCat("10.0.1.", i + 1);
     broker::BrokerOptions options = BrokerOptionsFor(i, ip, namesrv_list_);
+    if (seed % 2 == 1) options.initial_format_level = ThisRelease().level_max;  // Packs the batches.
     if (seed % 5 == 0 && i == 1) {
       options.flush_disk_type = store::FlushMode::kAsync;
       // Committed offsets reach the disk long before the messages do.

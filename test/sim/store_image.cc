@@ -10,6 +10,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
+#include "store/api/packed_batch.h"
 #include "test/sim/run_history.h"
 #include "test/sim/sim_env.h"
 
@@ -23,9 +24,9 @@ std::string Property(const MessageView& view, std::string_view name) {
   return std::string(FindProperty(view.properties, name).value_or(""));
 }
 
-ImageRecord DescribeRecord(const MessageView& view, int64_t log_offset, uint64_t seed) {
+ImageRecord DescribeRecord(const MessageView& view, uint64_t seed) {
   ImageRecord record;
-  record.log_offset = log_offset;
+  record.log_offset = record.record_offset = view.log_offset.value;
   record.bytes = view.total_bytes;
   record.queue = {std::string(view.topic), view.queue_id};
   record.queue_offset = view.queue_offset.value;
@@ -55,11 +56,23 @@ bool LostSector(const MessageView& view) {
          view.properties.find('\0') != std::string_view::npos;
 }
 
-// Returns the record at byte `at` of a segment file, or nullopt if there is no valid record.
-std::optional<ImageRecord> RecordIn(std::string_view file, size_t at, int64_t log_offset, uint64_t seed) {
-  const Result<MessageView> view = DecodeMessage(file.substr(at), BodyCheck::kVerifyCrc);
-  if (!view.ok() || view->log_offset.value != log_offset || LostSector(*view)) return std::nullopt;
-  return DescribeRecord(*view, log_offset, seed);
+// Adds the messages of the record at byte `at` of a segment file. Returns its size, or 0 if there is no valid
+// record.
+size_t AddRecord(std::string_view file, size_t at, int64_t log_offset, uint64_t seed,
+                 std::vector<ImageRecord>& records) {
+  Result<MessageView> view = DecodeMessage(file.substr(at), BodyCheck::kVerifyCrc);
+  if (!view.ok() || view->log_offset.value != log_offset || LostSector(*view)) return 0;
+  const std::vector<BatchEntry> entries =
+      IsPackedBatch(view->sys_flag) ? DecodeBatch(view->body, SIZE_MAX).value()
+                                    : std::vector<BatchEntry>{{view->flag, view->body, view->properties}};
+  for (int64_t index = 0; const BatchEntry& entry : entries) {
+    view->body = entry.body;
+    view->properties = entry.properties;
+    ImageRecord& message = records.emplace_back(DescribeRecord(*view, seed));
+    message.log_offset += index;
+    message.queue_offset += index++;
+  }
+  return static_cast<size_t>(view->total_bytes);
 }
 
 // Reads the segments up to the first invalid record.
@@ -85,10 +98,10 @@ void WalkLog(FileSystem& files, const ImageOptions& options, StoreImage& image) 
         at = bytes.size();
         break;
       }
-      auto record = RecordIn(bytes, at, *begin + static_cast<int64_t>(at), options.seed);
-      if (!record) return;
-      at += static_cast<size_t>(record->bytes);
-      image.records.push_back(*std::move(record));
+      const size_t size =
+          AddRecord(bytes, at, *begin + static_cast<int64_t>(at), options.seed, image.records);
+      if (size == 0) return;
+      at += size;
       image.log_end = *begin + static_cast<int64_t>(at);
     }
     image.log_end = *begin + static_cast<int64_t>(at);
@@ -111,10 +124,10 @@ void ReadTruncatedTails(FileSystem& files, const ImageOptions& options, StoreIma
       const Result<std::string> text = ReadWholeFile(files, StrCat(log, "/", entry.name), kFileBytesMax);
       auto at = static_cast<size_t>(std::max<int64_t>(0, from - begin));
       while (text.ok() && at < text->size()) {
-        auto record = RecordIn(*text, at, begin + static_cast<int64_t>(at), options.seed);
-        if (!record) break;
-        at += static_cast<size_t>(record->bytes);
-        image.truncated.push_back(*std::move(record));
+        const size_t size =
+            AddRecord(*text, at, begin + static_cast<int64_t>(at), options.seed, image.truncated);
+        if (size == 0) break;
+        at += size;
       }
     }
   }
@@ -190,10 +203,13 @@ bool FindsRecord(store::MessageStore& messages, const ImageRecord& record, const
 void ReadRecords(store::MessageStore& messages, StoreImage& image) {
   for (size_t i = 0; i < image.records.size(); ++i) {
     const ImageRecord& record = image.records[i];
-    const Result<Bytes> bytes = messages.ReadAt(LogOffset{record.log_offset});
+    const LogOffset at{record.log_offset};
+    Result<Bytes> bytes = messages.ReadAt(messages.RecordStartOf(at));
+    const bool same_size = bytes.ok() && std::ssize(bytes->view()) == record.bytes;
+    if (bytes.ok()) bytes = store::MessageAt(*bytes, at);
     const Result<MessageView> view = bytes.ok() ? DecodeMessage(bytes->view(), BodyCheck::kVerifyCrc)
                                                 : Result<MessageView>(bytes.status());
-    if (!view.ok() || view->total_bytes != record.bytes || view->queue_offset.value != record.queue_offset ||
+    if (!view.ok() || !same_size || view->queue_offset.value != record.queue_offset ||
         view->topic != record.queue.topic) {
       image.unreadable.push_back(i);
     }

@@ -15,10 +15,12 @@
 
 namespace orbitmq::sim {
 
-// A commit log record, parsed from the segment files independently of the store's code.
+// A commit log record, or one message of a packed batch, parsed from the segment files independently of the
+// store's code.
 struct ImageRecord {
   int64_t log_offset = 0;
-  int32_t bytes = 0;
+  int64_t record_offset = 0;  // Differs from `log_offset` only in a packed batch.
+  int32_t bytes = 0;          // Of the whole record.
   QueueKey queue;
   int64_t queue_offset = 0;
   int32_t reconsume_times = 0;

@@ -106,7 +106,7 @@ bool BitRot::IsCorrupted(const LogRecord& record, const Corruption& corruption) 
   const int64_t begin = segment + static_cast<int64_t>(corruption.begin);
   const int64_t end =
       corruption.end == UINT64_MAX ? segment_end : segment + static_cast<int64_t>(corruption.end);
-  return record.at.value < end && record.end().value > begin;
+  return record.record_at.value < end && record.end().value > begin;
 }
 
 void BitRot::CheckOpened(StoreHarness& image, const Corruption& corruption, Tally& tally) {
@@ -128,7 +128,7 @@ void BitRot::CheckOpened(StoreHarness& image, const Corruption& corruption, Tall
   std::set<int64_t> readable;  // Offsets of records that must be delivered.
   for (const LogRecord& record : original_->walk.records) {
     if (record.at >= end) continue;
-    const auto bytes = image.store().ReadAt(record.at);
+    const auto bytes = ReadMessageAt(image.store(), record.at);
     const auto view = bytes.ok() ? DecodeMessage(bytes->view(), BodyCheck::kVerifyCrc)
                                  : Result<MessageView>(bytes.status());
     if (view.ok() && (NumberOf(view->body) != record.number ||

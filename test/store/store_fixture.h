@@ -14,6 +14,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"
 #include "store/api/message_store.h"
+#include "store/api/packed_batch.h"
 #include "test/sim/sim_env.h"
 
 namespace orbitmq::store {
@@ -35,8 +36,8 @@ inline std::string PropertiesOf(const TestMessage& message) {
   return properties;
 }
 
-inline void AddToDraft(const TestMessage& message, RecordDraft& draft) {
-  const std::string properties = PropertiesOf(message);
+// The result points into both arguments.
+inline RecordFields RecordFieldsOf(const TestMessage& message, std::string_view properties) {
   RecordFields fields;
   fields.topic = message.topic;
   fields.queue_id = message.queue_id;
@@ -46,10 +47,26 @@ inline void AddToDraft(const TestMessage& message, RecordDraft& draft) {
   fields.store_host = *ParseHostAddress("127.0.0.1", 10911);
   fields.body = message.body;
   fields.properties = properties;
-  const Status added = AppendRecord(fields, draft);
+  return fields;
+}
+
+inline void AddToDraft(const TestMessage& message, RecordDraft& draft) {
+  const std::string properties = PropertiesOf(message);
+  const Status added = AppendRecord(RecordFieldsOf(message, properties), draft);
   ASSERT_TRUE(added.ok()) << added.ToString();
   if (FindProperty(properties, "INNER_MULTI_DISPATCH") || FindProperty(properties, property::kInnerNum))
     draft.offsets_in_properties = true;
+}
+
+// The topic and the queue are those of the first message.
+inline void AddPackedToDraft(const std::vector<TestMessage>& messages, RecordDraft& draft) {
+  TestMessage batch = messages.front();
+  batch.body.clear();
+  for (const TestMessage& message : messages)
+    AppendBatchEntry({.flag = 0, .body = message.body, .properties = PropertiesOf(message)}, batch.body);
+  const Status added = AppendPacked(RecordFieldsOf(batch, "CLUSTER\001c\002"),
+                                    *DecodeBatch(batch.body, messages.size()), draft);
+  ASSERT_TRUE(added.ok()) << added.ToString();
 }
 
 // The result of an append, set on completion.

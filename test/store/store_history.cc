@@ -2,6 +2,8 @@
 #include "test/store/store_history.h"
 
 #include <algorithm>
+#include <format>
+#include <utility>
 
 #include "common/base/random.h"
 
@@ -16,7 +18,9 @@ TestMessage MessageOf(int64_t number, const QueueKey& queue) {
   if (random.Chance(1, 2)) message.tags = StrCat("tag", random.Below(3));
   if (random.Chance(1, 2)) message.keys = StrCat("key", random.Below(9));
   if (!message.keys.empty() && random.Chance(1, 4)) message.keys += StrCat(" other", random.Below(9));
-  AppendProperty(message.extra_properties, property::kUniqueKey, StrCat("U", number));
+  // The index treats ids that end with a counter differently.
+  AppendProperty(message.extra_properties, property::kUniqueKey,
+                 random.Chance(1, 8) ? StrCat("U", number) : std::format("{:016X}", number));
   if (random.Chance(1, 12)) {
     AppendProperty(message.extra_properties, "long",
                    std::string(static_cast<size_t>(random.Between(500, 3000)), 'p'));
@@ -34,6 +38,7 @@ void StoreHistory::Send(StoreHarness& harness, const AppendSpec& spec) {
       spec.durability == Durability::kFlushed ||
       (spec.durability == Durability::kStoreDefault && harness.options.flush_mode == FlushMode::kSync);
   RecordDraft draft;
+  std::vector<TestMessage> messages;
   for (int32_t i = 0; i < spec.count; ++i) {
     TestMessage message = MessageOf(next_number_, spec.queue);
     // A batch must fit a segment.
@@ -42,8 +47,13 @@ void StoreHistory::Send(StoreHarness& harness, const AppendSpec& spec) {
       break;
     if (spec.prepared) message.sys_flag = static_cast<int32_t>(TransactionType::kPrepared);
     AddToDraft(message, draft);
+    messages.push_back(std::move(message));
     ++sent.count;
     ++next_number_;
+  }
+  if (sent.count > 1 && sent.first % 3 != 0) {
+    draft = {};
+    AddPackedToDraft(messages, draft);
   }
   sent.kept = sent.count;
   sent_.push_back(std::move(sent));

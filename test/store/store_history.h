@@ -49,7 +49,7 @@ struct Deletion {
 // reference model that stores are compared with. Copy it to check a crash image taken at this moment.
 class StoreHistory final {
  public:
-  // One append of `count` records. More than one record makes it a batch.
+  // One append of `count` records. More than one record makes it a batch, and most batches are packed.
   struct AppendSpec {
     QueueKey queue;
     int32_t count = 1;

@@ -25,6 +25,7 @@ std::string PropertyIn(const MessageView& view, std::string_view name) {
 LogRecord Describe(const MessageView& view) {
   return {.number = NumberOf(view.body),
           .at = view.log_offset,
+          .record_at = view.log_offset,
           .bytes = view.total_bytes,
           .queue = {std::string(view.topic), view.queue_id},
           .queue_offset = view.queue_offset.value,
@@ -33,6 +34,19 @@ LogRecord Describe(const MessageView& view) {
           .keys = PropertyIn(view, property::kKeys),
           .unique_key = PropertyIn(view, property::kUniqueKey),
           .in_queue = TransactionTypeOf(view.sys_flag) == TransactionType::kNone};
+}
+
+void AddMessagesOf(MessageView view, std::vector<LogRecord>& records) {
+  if (!IsPackedBatch(view.sys_flag)) return records.push_back(Describe(view));
+  const auto entries = DecodeBatch(view.body, SIZE_MAX);
+  if (!entries.ok()) return;
+  for (int64_t index = 0; const BatchEntry& entry : *entries) {
+    view.body = entry.body;
+    view.properties = entry.properties;
+    LogRecord& message = records.emplace_back(Describe(view));
+    message.at += index;
+    message.queue_offset += index++;
+  }
 }
 
 // Whether the record's topic, queue, body and properties match the message that was sent.
@@ -80,12 +94,17 @@ LogWalk WalkLog(FileSystem& files, const StoreOptions& options) {
         break;
       }
       ended = false;
-      walk.records.push_back(Describe(*view));
+      AddMessagesOf(*view, walk.records);
       at += static_cast<size_t>(view->total_bytes);
     }
     walk.end = {*begin + static_cast<int64_t>(at)};
   }
   return walk;
+}
+
+Result<Bytes> ReadMessageAt(MessageStore& store, LogOffset at) {
+  auto record = store.ReadAt(store.RecordStartOf(at));
+  return record.ok() ? MessageAt(*std::move(record), at) : record;
 }
 
 void StoreOracle::AddViolation(std::string text) {
@@ -147,7 +166,7 @@ void StoreOracle::CheckReceipt(const Sent& sent, int32_t index, const LogRecord&
   if (sent.outcome == Outcome::kRejected) {
     AddViolation(StrCat(name, " was rejected but is stored: ", sent.error.ToString()));
   }
-  const auto view = [&]() -> Result<Bytes> { return harness_.store().ReadAt(record.at); }();
+  const auto view = ReadMessageAt(harness_.store(), record.at);
   const auto message =
       view.ok() ? DecodeMessage(view->view(), BodyCheck::kVerifyCrc) : Result<MessageView>(view.status());
   if (!message.ok()) {
@@ -277,12 +296,12 @@ void StoreOracle::CheckUnits(const QueueKey& key, OffsetRange range,
     const int64_t code = record.tag.empty() ? 0 : JavaStringHash(record.tag);
     // An interrupted deletion may leave holes.
     if (i < optional && (IsFiller(units[i]) || units[i].record_bytes == 0)) continue;
-    if (units[i].log_offset != record.at || units[i].record_bytes != record.bytes ||
+    if (units[i].log_offset != record.record_at || units[i].record_bytes != record.bytes ||
         units[i].tags_code != code) {
       return AddViolation(StrCat("the entry of message ", record.number, " in ", NameOf(key), " points to ",
                                  units[i].record_bytes, " bytes at ", units[i].log_offset.value, ", tag ",
                                  units[i].tags_code, "; the record has ", record.bytes, " at ",
-                                 record.at.value, ", tag ", code));
+                                 record.record_at.value, ", tag ", code));
     }
   }
 }
@@ -342,7 +361,8 @@ void StoreOracle::CheckPhysical() {
   // CheckReceipt has read every record. Check that offsets without a record are rejected.
   if (walk_.records.empty()) return;
   const LogRecord& last = walk_.records.back();
-  if (harness_.store().ReadAt(last.at + 1).ok()) AddViolation("a read in the middle of a record succeeded");
+  if (ReadMessageAt(harness_.store(), last.at + 1).ok())
+    AddViolation("a read in the middle of a record succeeded");
   if (harness_.store().ReadAt(walk_.end).ok()) AddViolation("a read past the end of the log succeeded");
   const auto earliest = harness_.store().EarliestStoreTime();
   if (walk_.records.front().at == walk_.begin && earliest != walk_.records.front().store_time) {

@@ -9,11 +9,13 @@
 
 namespace orbitmq::store {
 
-// A commit log record, parsed from the segment files independently of the store's code.
+// A commit log record, or one message of a packed batch, parsed from the segment files independently of the
+// store's code.
 struct LogRecord {
   int64_t number = -1;
   LogOffset at;
-  int32_t bytes = 0;
+  LogOffset record_at;  // Differs from `at` only in a packed batch.
+  int32_t bytes = 0;    // Of the whole record.
   QueueKey queue;
   int64_t queue_offset = 0;
   WallTime store_time;
@@ -21,7 +23,7 @@ struct LogRecord {
   std::string keys;
   std::string unique_key;
   bool in_queue = true;
-  LogOffset end() const { return at + bytes; }
+  LogOffset end() const { return record_at + bytes; }
 };
 
 struct LogWalk {
@@ -32,6 +34,9 @@ struct LogWalk {
   LogOffset last_byte;     // One past the last non-zero byte of the log.
 };
 LogWalk WalkLog(FileSystem& files, const StoreOptions& options);
+
+// The message with this log offset, as an ordinary record.
+Result<Bytes> ReadMessageAt(MessageStore& store, LogOffset at);
 
 // The worst crash since the last check. It determines which records may be missing.
 enum class Loss : uint8_t {

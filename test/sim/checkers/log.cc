@@ -84,14 +84,14 @@ void LogChecker::CheckQueues(const StoreImage& image) {
       const store::QueueUnit& unit = found->second.units[i];
       const bool schedule = key.topic == names::kScheduleTopic;
       const int64_t tags_code = records[i]->tag.empty() ? 0 : JavaStringHash(records[i]->tag);
-      if (unit.log_offset.value == records[i]->log_offset && unit.record_bytes == records[i]->bytes &&
+      if (unit.log_offset.value == records[i]->record_offset && unit.record_bytes == records[i]->bytes &&
           (schedule || unit.tags_code == tags_code)) {
         continue;
       }
       history_.findings.Add(
           kName, StrCat(QueueText(image, key), " offset ", static_cast<int64_t>(i), " points to log ",
                         unit.log_offset.value, ", ", unit.record_bytes, " bytes, tags code ", unit.tags_code,
-                        "; the record is at ", records[i]->log_offset, ", ", records[i]->bytes,
+                        "; the record is at ", records[i]->record_offset, ", ", records[i]->bytes,
                         " bytes, tags code ", tags_code));
       break;
     }

@@ -74,23 +74,41 @@ void TieredLoad::Send() {
   const auto period = static_cast<uint32_t>(cluster_.now().time_since_epoch() / std::chrono::seconds(15));
   const bool idle =
       period > 0 && StableDraw(cluster_.world().history.seed, (period + 1) / 2, target->topic->name) % 3 == 0;
-  Entry& entry = checker_.NewMessage(idle ? kept() : *target->topic);
+  Topic& topic = idle ? kept() : *target->topic;
   proto::SendMessageRequestHeader header;
   header.producer_group = "P";
-  header.topic = entry.topic->name;
+  header.topic = topic.name;
   header.default_topic = "none";  // The send must not create the topic.
   header.queue_id = target->queue_id;
-  AppendProperty(header.properties, property::kTags, entry.tag());
+  std::vector<Entry*> entries(random().Chance(1, 4) ? 3 : 1);
+  header.batch = entries.size() > 1;
+  std::string body;
+  for (Entry*& entry : entries) {
+    entry = &checker_.NewMessage(topic);
+    const std::string properties =
+        PropertiesFromMap({{std::string(property::kTags), std::string(entry->tag())}});
+    const std::string own = MakeBody(cluster_.world().history.seed, entry->number,
+                                     kBodyBytesMin + random().Below(7000) / entries.size());
+    if (*header.batch) {
+      AppendBatchEntry({0, own, properties}, body);
+    } else {
+      header.properties = properties;
+      body = own;
+    }
+  }
   proto::Command request = proto::MakeRequest(proto::RequestCode::kSendMessage, header);
-  request.body.emplace_back(
-      MakeBody(cluster_.world().history.seed, entry.number, kBodyBytesMin + random().Below(7000)));
-  auto on_reply = [this, &entry, version = entry.topic->version, succeeds_until = sends_succeed_until_](
+  request.body.emplace_back(std::move(body));
+  auto on_reply = [this, entries, &topic, version = topic.version, succeeds_until = sends_succeed_until_](
                       const Result<proto::SendMessageResponseHeader>& reply) {
-    if (entry.topic->version != version) return;
+    if (topic.version != version) return;
     if (reply.ok()) {
-      ++counts_.acked;
-      checker_.OnStored(entry, reply->queue_id, QueueOffset{reply->queue_offset},
-                        DecodeOffsetMessageId(reply->msg_id).value().log_offset);
+      const auto ids = Split(reply->msg_id, ',');
+      for (size_t i = 0; i < entries.size(); ++i) {
+        ++counts_.acked;
+        checker_.OnStored(*entries[i], reply->queue_id,
+                          QueueOffset{reply->queue_offset} + static_cast<int64_t>(i),
+                          DecodeOffsetMessageId(ids.at(i)).value().log_offset);
+      }
     } else if (cluster_.now() < succeeds_until) {
       cluster_.Report("send",
                       StrCat("a send failed although only the bucket has faults: ", reply.status().text()));

@@ -12,6 +12,7 @@
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/stubs/stub_call.h"
 #include "store/api/archive.h"
+#include "store/api/packed_batch.h"
 #include "test/sim/sim_object_store.h"
 #include "test/sim/tiered/archive_image.h"
 #include "test/sim/tiered/tiered_load.h"
@@ -115,9 +116,9 @@ class TieredRun final {
     cluster_.AwaitHealthy();
     for (ElectedGroup& group : cluster_.groups()) loads_.emplace_back(cluster_, group, counts_);
     cluster_.RunFor(cluster_.time().Between(0, 6000));
-    const proto::Command raise =
-        proto::MakeRequest(proto::RequestCode::kRaiseFormatLevel,
-                           proto::RaiseFormatLevelRequestHeader{store::kArchiveFormatLevel});
+    const int32_t level = seed_ % 2 == 0 ? store::kArchiveFormatLevel : store::kPackedBatchFormatLevel;
+    const proto::Command raise = proto::MakeRequest(proto::RequestCode::kRaiseFormatLevel,
+                                                    proto::RaiseFormatLevelRequestHeader{level});
     Eventually("the format level is not raised", [&] { return std::string(CallLeader(raise).text()); });
     cluster_.RunFor(seconds(8));
     for (ElectedGroup& group : cluster_.groups()) AwaitUploads(group);
