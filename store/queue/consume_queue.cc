@@ -89,8 +89,8 @@ void ConsumeQueue::Add(const BatchUnit& record, std::span<const int64_t> tags_co
     ++max_;
     return;
   }
-  EncodeUnits(record, record.first, tags_codes, tail());
-  max_ += record.count;
+  EncodeUnits(record, {max_}, tags_codes, tail());
+  max_ = record.end().value;
 }
 
 ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record, std::span<const int64_t> tags_codes) {
@@ -103,7 +103,9 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record, std::span<con
       return {.outcome = PutOutcome::kDuplicate};
     if (at.value < 0 || at.value > kQueueOffsetMax) return {.outcome = PutOutcome::kRejected};
     const size_t before = tail_ == nullptr ? 0 : tail_->size();
-    if (at.value < max_ || (batch_offsets_ != nullptr && at < batch_offsets_->max)) {
+    // Recovery resumes after a missing file, which may have ended in the middle of a batch.
+    const bool continues = !batched() && at.value > 0 && max_ < record.end().value;
+    if ((at.value < max_ && !continues) || (batch_offsets_ != nullptr && at < batch_offsets_->max)) {
       // A newer record with a lower queue offset is valid only if the topic was re-created and restarts at 0.
       if (at.value != 0) return {.outcome = PutOutcome::kRejected};
       result.outcome = PutOutcome::kTopicRecreated;

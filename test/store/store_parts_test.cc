@@ -151,6 +151,16 @@ TEST_F(ConsumeQueueTest, Put_NewRecordWithOldOffset_IsRejected) {
   EXPECT_EQ(Put(3, 900), ConsumeQueue::PutOutcome::kStored);
 }
 
+TEST_F(ConsumeQueueTest, Put_BatchThatTheQueueEndsIn_AddsTheRest) {
+  Fill(3);
+  const int64_t codes[] = {11, 12, 13, 14};
+  EXPECT_EQ(queue_->Put({{{900}, 400, 0}, {1}, 4}, codes).outcome, ConsumeQueue::PutOutcome::kStored);
+  const auto units = queue_->Read({3}, 100);
+  ASSERT_EQ(units.size(), 2u);
+  EXPECT_EQ(units[0].tags_code, 13);
+  EXPECT_EQ(units[1].log_offset.value, 900);
+}
+
 TEST_F(ConsumeQueueTest, Put_GapInTheMiddle_IsFilledAndKeepsPositions) {
   Fill(3);
   EXPECT_EQ(Put(25, 900), ConsumeQueue::PutOutcome::kStored);

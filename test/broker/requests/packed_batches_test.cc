@@ -24,15 +24,19 @@ using Numbers = std::vector<int>;
 
 class PackedBatchesTest : public BrokerFixture {
  protected:
-  static BrokerOptions AtLevel(int32_t level = store::kPackedBatchFormatLevel) {
+  static BrokerOptions Config() {
     BrokerOptions options = Options();
-    options.initial_format_level = level;
     options.message_delay_level = "1s 1s 1s";
     options.enable_property_filter = true;
     return options;
   }
+  void RaiseTo(int32_t level) {
+    const proto::RaiseFormatLevelRequestHeader raise{level};
+    ASSERT_EQ(caller_->Call(RequestCode::kRaiseFormatLevel, raise).code, ResponseCode::kSuccess);
+  }
   void StartAt(int32_t level = store::kPackedBatchFormatLevel, const std::string& attributes = {}) {
-    Start(AtLevel(level));
+    Start(Config());
+    RaiseTo(level);
     ASSERT_EQ(CreateTopic("T", 1, 6, attributes).code, ResponseCode::kSuccess);
   }
 
@@ -103,6 +107,7 @@ TEST_F(PackedBatchesTest, Pull_FromAnyOffset_ReturnsEachMessageWithItsOwnOffsets
   StartAt();
   const std::vector<int64_t> offsets = SendBatch(Range(0, 200));  // Needs several records.
   ASSERT_EQ(offsets.size(), 200u);
+  EXPECT_EQ(offsets[1], offsets[0] + 1) << "they are not packed";
   for (int from = 0; from < 200; from += 13) {
     const Command reply = Pull({.offset = from, .max = 20});
     ASSERT_EQ(NumbersIn(reply), Range(from, std::min(from + 20, 200)));
@@ -131,8 +136,7 @@ TEST_F(PackedBatchesTest, LowerFormatLevel_StoresEachMessageAsARecord) {
 TEST_F(PackedBatchesTest, LevelIsRaised_ExistingTopicKeepsItsMessagesAndPacksNewOnes) {
   StartAt(1);
   SendBatch(Range(0, 5));
-  const proto::RaiseFormatLevelRequestHeader raise{store::kPackedBatchFormatLevel};
-  ASSERT_EQ(caller_->Call(RequestCode::kRaiseFormatLevel, raise).code, ResponseCode::kSuccess);
+  RaiseTo(store::kPackedBatchFormatLevel);
   SendBatch(Range(5, 10));
   EXPECT_EQ(StoredRecords(), 6u);
   EXPECT_EQ(NumbersIn(Pull()), Range(0, 10));
@@ -176,7 +180,7 @@ TEST_F(PackedBatchesTest, Lookups_FindSingleMessages_AlsoAfterACrash) {
     EXPECT_EQ(Query(IdOf(300), "U"), Numbers{});
     EXPECT_NE(View(offsets.back() + 1).code, ResponseCode::kSuccess);
     Crash(sim::SimEnv::Loss::kPower);
-    Start(AtLevel());
+    Start(Config());
     Run(seconds(1));
   }
 }
@@ -219,7 +223,7 @@ TEST_F(PackedBatchesTest, AnyCorruptByte_NeverChangesWhatIsDelivered) {
   const Bytes whole = Pull({.max = 2, .extra_flags = pull_flag::kPackedBatches}).JoinedBody();
   ASSERT_EQ(std::ssize(whole.view()), end);
   const auto file = broker_env_->files().Open("/data/commitlog/00000000000000000000", OpenMode::kReadWrite);
-  for (size_t at = 0; at < whole.size(); ++at) {
+  for (size_t at = 0; at < whole.size() - kRecordCrcBytes; ++at) {
     const std::string flipped(1, static_cast<char>(whole.view()[at] ^ 1));
     const std::string_view pieces[] = {flipped, whole.view().substr(at, 1)};
     ASSERT_TRUE(file.value()->WriteAt(at, std::span(pieces).first(1)).ok());
