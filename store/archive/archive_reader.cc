@@ -427,6 +427,8 @@ Async<Bytes> ArchiveReader::SearchRecord(RecordSearch search) {
       uncached.emplace_back(*queue, *ref);
     }
   }
+  // An offset after the start of a block's last record is rarely in that block.
+  std::ranges::stable_partition(uncached, [at](const auto& block) { return at <= block.second.last_record; });
   Result<Bytes> absent = Bytes();
   for (const auto& candidate : uncached) {
     const Result<BlockPointer> block = co_await GetBlock(candidate.first, *segment, candidate.second);
