@@ -5,8 +5,8 @@
 #include <array>
 #include <memory>
 
+#include <libdeflate.h>
 #include <lz4frame.h>
-#include <zlib.h>
 #include <zstd.h>
 
 #include "common/base/strings.h"
@@ -59,14 +59,13 @@ class BoundedOutput final {
 };
 
 Result<std::string> CompressZlib(std::string_view plain, int level) {
-  uLongf bytes = ::compressBound(static_cast<uLong>(plain.size()));
-  std::string out(bytes, '\0');
-  const int code =
-      ::compress2(reinterpret_cast<Bytef*>(out.data()), &bytes, reinterpret_cast<const Bytef*>(plain.data()),
-                  static_cast<uLong>(plain.size()), std::clamp(level, 1, 9));
-  if (code != Z_OK) return Failed("ZLIB", ::zError(code));
-  out.resize(bytes);
-  return out;
+  const std::unique_ptr<libdeflate_compressor, void (*)(libdeflate_compressor*)> compressor(
+      ::libdeflate_alloc_compressor(std::clamp(level, 1, 9)), ::libdeflate_free_compressor);
+  if (compressor == nullptr) return Failed("ZLIB", "out of memory");
+  const size_t bound = ::libdeflate_zlib_compress_bound(compressor.get(), plain.size());
+  const auto out = std::make_unique_for_overwrite<char[]>(bound);
+  return std::string(
+      out.get(), ::libdeflate_zlib_compress(compressor.get(), plain.data(), plain.size(), out.get(), bound));
 }
 
 Result<std::string> CompressLz4(std::string_view plain) {
@@ -91,30 +90,30 @@ Result<std::string> CompressZstd(std::string_view plain, int level) {
 }
 
 Result<std::string> DecompressZlib(std::string_view packed, size_t bytes_max) {
-  z_stream stream = {};
-  // gRPC clients label zlib and gzip streams alike, so let zlib tell them apart by their header.
-  constexpr int kDetectFormat = 32;
-  if (::inflateInit2(&stream, MAX_WBITS + kDetectFormat) != Z_OK) return Failed("ZLIB", "out of memory");
-  const std::unique_ptr<z_stream, int (*)(z_stream*)> guard(&stream, ::inflateEnd);
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  stream.avail_in = static_cast<uInt>(packed.size());
-  BoundedOutput out(bytes_max, packed.size() * 4);
-  while (true) {
-    if (!out.Grow()) return TooLarge("ZLIB", bytes_max);
-    const auto available = static_cast<uInt>(std::min<size_t>(out.available(), 1u << 30));
-    stream.next_out = reinterpret_cast<Bytef*>(out.at());
-    stream.avail_out = available;
-    const int code = ::inflate(&stream, Z_NO_FLUSH);
-    out.Use(available - stream.avail_out);
-    if (code == Z_STREAM_END) break;
-    if (code == Z_BUF_ERROR || (code == Z_OK && stream.avail_in == 0 && stream.avail_out > 0)) {
-      return CorruptBody("ZLIB", "unexpected end of input");
+  const std::unique_ptr<libdeflate_decompressor, void (*)(libdeflate_decompressor*)> decompressor(
+      ::libdeflate_alloc_decompressor(), ::libdeflate_free_decompressor);
+  if (decompressor == nullptr) return Failed("ZLIB", "out of memory");
+  // gRPC clients label zlib and gzip streams alike.
+  const auto decompress =
+      packed.starts_with("\x1F\x8B") ? ::libdeflate_gzip_decompress_ex : ::libdeflate_zlib_decompress_ex;
+  // The stream does not state its size, and too small a buffer means starting again. Unused space is never
+  // touched, so a generous guess costs nothing.
+  constexpr size_t kGrowth = 16;
+  for (size_t capacity = std::max(packed.size(), kStepBytes / kGrowth);;) {
+    capacity = capacity > bytes_max / kGrowth ? bytes_max : capacity * kGrowth;
+    const auto out = std::make_unique_for_overwrite<char[]>(capacity);
+    size_t read = 0;
+    size_t written = 0;
+    const libdeflate_result result =
+        decompress(decompressor.get(), packed.data(), packed.size(), out.get(), capacity, &read, &written);
+    if (result == LIBDEFLATE_INSUFFICIENT_SPACE) {
+      if (capacity == bytes_max) return TooLarge("ZLIB", bytes_max);
+      continue;
     }
-    if (code != Z_OK) return CorruptBody("ZLIB", stream.msg == nullptr ? ::zError(code) : stream.msg);
+    if (result != LIBDEFLATE_SUCCESS) return CorruptBody("ZLIB", "the stream is invalid or incomplete");
+    if (read < packed.size()) return CorruptBody("ZLIB", "trailing bytes after the stream");
+    return std::string(out.get(), written);
   }
-  if (out.too_large()) return TooLarge("ZLIB", bytes_max);
-  if (stream.avail_in > 0) return CorruptBody("ZLIB", "trailing bytes after the stream");
-  return out.Take();
 }
 
 Result<std::string> DecompressLz4(std::string_view packed, size_t bytes_max) {
@@ -210,9 +209,6 @@ Result<std::string> Compress(std::string_view plain, Compression compression, in
 }
 
 Result<std::string> Decompress(std::string_view packed, Compression compression, size_t plain_bytes_max) {
-  // zlib uses 32-bit lengths. No frame is this large.
-  if (packed.size() > (size_t{1} << 30))
-    return CorruptBody(CompressionName(compression), "input is larger than 1 GiB");
   switch (compression) {
     case Compression::kLz4:
       return DecompressLz4(packed, plain_bytes_max);

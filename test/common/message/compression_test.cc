@@ -87,6 +87,11 @@ TEST(Decompression, EveryTruncation_IsAnError) {
   }
 }
 
+TEST(Decompression, GzipStream_IsAcceptedAsZlib) {
+  const std::string gzip("\x1F\x8B\x08\0\0\0\0\0\0\x03\xAB\0\0\x83\x16\xDC\x8C\x01\0\0\0", 21);
+  EXPECT_EQ(Decompress(gzip, Compression::kZlib, kMax).value(), "x");
+}
+
 TEST(Decompression, TrailingBytes_AreAnError) {
   for (const Compression type : kAll) {
     EXPECT_EQ(Decompress(*Compress("body", type) + "x", type, kMax).status().code(), StatusCode::kCorrupt)
