@@ -2,7 +2,6 @@
 #include "client/group/assigned_queues.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "client/group/gap_report.h"
@@ -16,6 +15,17 @@ namespace orbitmq::client {
 namespace {
 
 constexpr Duration kResetCheckInterval = std::chrono::seconds(2);
+
+// Like std::all_of, for a condition that is checked each time an entry comes to meet it. Begins with the
+// entry that failed last time, so that all the checks together take linear time.
+template <class Map, class Condition>
+bool AllFrom(typename Map::key_type& failed, const Map& map, Condition condition) {
+  const auto begin = map.lower_bound(failed);
+  auto found = std::find_if_not(begin, map.end(), condition);
+  if (found == map.end() && (found = std::find_if_not(map.begin(), begin, condition)) == begin) return true;
+  failed = found->first;
+  return false;
+}
 
 }  // namespace
 
@@ -44,27 +54,26 @@ QueuePtr AssignedQueues::Find(const MessageQueue& queue) const {
 
 std::vector<MessageQueue> AssignedQueues::Assignment() const {
   MutexLock lock(assignment_mutex_);
-  return assignment_;
+  return {assignment_.begin(), assignment_.end()};
 }
 
 void AssignedQueues::PublishAssignment() {
-  std::vector<MessageQueue> assigned;
-  for (const auto& [queue, consumer] : queues_) {
-    if (!IsRetryTopic(queue.topic)) assigned.push_back(queue);
-  }
-  std::vector<MessageQueue> before = assigned;
+  ClientEvent revoked{.type = EventType::kQueuesRevoked};
+  ClientEvent assigned{.type = EventType::kQueuesAssigned};
   {
     MutexLock lock(assignment_mutex_);
-    assignment_.swap(before);
+    for (const MessageQueue& queue : std::exchange(unpublished_, {})) {
+      if (!queues_.contains(queue)) {
+        if (assignment_.erase(queue) > 0) revoked.queues.push_back(queue);
+      } else if (!IsRetryTopic(queue.topic) && assignment_.insert(queue).second) {
+        assigned.queues.push_back(queue);
+      }
+    }
   }
-  const auto report = [this](EventType type, const auto& in, const auto& not_in) {
-    ClientEvent event{.type = type};
-    std::set_difference(in.begin(), in.end(), not_in.begin(), not_in.end(), std::back_inserter(event.queues));
-    event.queues = member_.name_space().Strip(std::move(event.queues));
-    if (!event.queues.empty()) member_.OnEvent(event);
-  };
-  report(EventType::kQueuesRevoked, before, assigned);
-  report(EventType::kQueuesAssigned, assigned, before);
+  for (ClientEvent* event : {&revoked, &assigned}) {
+    event->queues = member_.name_space().Strip(std::move(event->queues));
+    if (!event->queues.empty()) member_.OnEvent(*event);
+  }
 }
 
 void AssignedQueues::OnConnectionClosed(const Endpoint& broker) {
@@ -134,14 +143,14 @@ StartPosition AssignedQueues::StartPositionOf(const MessageQueue& queue) const {
 
 void AssignedQueues::CheckStartOffsetsResolved() {
   if (!resolving_start_offsets_) return;
-  for (const auto& [topic, snapshot] : snapshots_) {
-    if (!snapshot.done) return;
-  }
-  for (const auto& [name, queue] : queues_) {
-    // A queue taken over from another member starts at the group's committed offset.
-    if (!IsRetryTopic(name.topic) && !queue->start_offset_resolved() && !queue->taken_over()) return;
-  }
-  EndResolvingStartOffsets();
+  const auto has_snapshot = [](const auto& topic) { return topic.second.done; };
+  // A queue taken over from another member starts at the group's committed offset.
+  const auto has_start = [](const auto& queue) {
+    return IsRetryTopic(queue.first.topic) || queue.second->start_offset_resolved() ||
+           queue.second->taken_over();
+  };
+  if (AllFrom(awaited_topic_, snapshots_, has_snapshot) && AllFrom(awaited_queue_, queues_, has_start))
+    EndResolvingStartOffsets();
 }
 
 void AssignedQueues::EndResolvingStartOffsets() {
@@ -162,8 +171,9 @@ void AssignedQueues::ApplyAssignment(const std::string& topic, const std::vector
   if (const RoutePtr route = instance().routes().Find(topic)) RecordSnapshot(topic, route.get());
   const std::set<MessageQueue> wanted(assigned.begin(), assigned.end());
   std::vector<QueuePtr> revoked;
-  for (const auto& [queue, consumer] : queues_) {
-    if (queue.topic == topic && !wanted.contains(queue)) revoked.push_back(consumer);
+  for (auto it = queues_.lower_bound({topic, "", INT32_MIN}); it != queues_.end() && it->first.topic == topic;
+       ++it) {
+    if (!wanted.contains(it->first)) revoked.push_back(it->second);
   }
   const size_t revoked_count = Revoke(revoked);
   size_t added = 0;
@@ -194,6 +204,7 @@ void AssignedQueues::Add(ConsumerQueueOptions added) {
   if (queues_.empty()) ScheduleResetCheck();
   auto consumer = std::make_shared<ConsumerQueue>(*this, std::move(added));
   queues_[consumer->queue()] = consumer;
+  unpublished_.insert(consumer->queue());
   consumer_.Acquire(consumer);
 }
 
@@ -246,6 +257,7 @@ void AssignedQueues::Remove(const QueuePtr& queue, Completion<Done> committed) {
     saved_offsets_[assigned->queue()] = assigned->commit_point();
   }
   queues_.erase(assigned->queue());
+  unpublished_.insert(assigned->queue());
   releasing_queues_.erase(assigned->queue());
   if (!revoking_) {
     PublishAssignment();
@@ -340,7 +352,10 @@ void AssignedQueues::CommitAll(Completion<Done> done) { PersistTwice(Snapshot(),
 
 void AssignedQueues::Close(Completion<Done> done) {
   const std::vector<QueuePtr> queues = Snapshot();
-  for (const QueuePtr& queue : queues) queue->Drop();
+  for (const QueuePtr& queue : queues) {
+    queue->Drop();
+    unpublished_.insert(queue->queue());
+  }
   closed_queues_.insert(closed_queues_.end(), queues.begin(), queues.end());
   queues_.clear();
   reset_check_timer_.Cancel();

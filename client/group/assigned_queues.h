@@ -106,9 +106,13 @@ class AssignedQueues final : public ConsumerQueueOwner {
   FetchBudget budget_;
 
   mutable Mutex assignment_mutex_;
-  std::vector<MessageQueue> assignment_ ORBITMQ_GUARDED_BY(assignment_mutex_);
+  std::set<MessageQueue> assignment_ ORBITMQ_GUARDED_BY(assignment_mutex_);
+  std::set<MessageQueue> unpublished_;  // Added to or erased from queues_ since PublishAssignment.
   std::map<std::string, TopicSnapshot> snapshots_;  // Only populated for kLastOffset.
   bool resolving_start_offsets_ = false;
+  // What CheckStartOffsetsResolved last found missing.
+  std::string awaited_topic_;
+  MessageQueue awaited_queue_;
   std::vector<Completion<Done>> start_offset_waiters_;
   Timer start_offset_timer_;
   std::map<MessageQueue, QueuePtr> queues_;

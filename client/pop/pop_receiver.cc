@@ -35,9 +35,9 @@ constexpr size_t kBytesPerReceiveMax = size_t{4} << 20;
 
 void PopReceiver::SetSources(const std::string& topic, const std::vector<MessageQueue>& names) {
   const std::set<MessageQueue> wanted(names.begin(), names.end());
-  std::erase_if(sources_, [&](const auto& entry) {
-    return entry.first.topic == topic && !wanted.contains(entry.first);
-  });
+  for (auto it = sources_.lower_bound({topic, "", INT32_MIN});
+       it != sources_.end() && it->first.topic == topic;)
+    it = wanted.contains(it->first) ? std::next(it) : sources_.erase(it);
   for (const MessageQueue& name : wanted) {
     SourcePtr& source = sources_[name];
     if (!source) {
