@@ -8,6 +8,7 @@
 #include "client/c/handle.h"
 #include "client/message/apache_rules.h"
 #include "client/message/outgoing_message.h"
+#include "client/producer/producer_core.h"
 #include "client/runtime/name_space.h"
 #include "client/runtime/option_ranges.h"
 #include "common/base/strings.h"
@@ -98,6 +99,7 @@ Status SendPacedAsync(Producer& producer, BurstLimiter& limiter, Message message
   // The SDK would report an invalid message only to the callback, and there may be none.
   const EncodingRules rules{.message_bytes_max = limits::kMessageBodyBytesMax, .lenient = true};
   if (Status valid = CheckMessage(message, rules); !valid.ok()) return valid;
+  if (!callback) callback = ProducerCore::FailureLoggerOf(producer);
   PaceSend(producer, limiter);
   producer.SendAsync(std::move(message), std::move(options), limiter.Track(std::move(callback)));
   return {};

@@ -23,6 +23,10 @@
 struct CProducer final
     : orbitmq::client::c::Handle<CProducer, orbitmq::client::c::AnyProducer, orbitmq::ProducerOptions> {
   static constexpr const char* kName = "producer";
+  CProducer() {
+    const orbitmq::MutexLock lock(mutex);
+    options.compression = orbitmq::BodyCompression::kZlib;  // As in rocketmq-client-cpp.
+  }
   orbitmq::Status Shutdown() { return Stop(orbitmq::client::c::StopAnyProducer); }
 
   std::atomic<int> send_timeout_ms{3000};

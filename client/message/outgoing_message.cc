@@ -146,6 +146,16 @@ Status CheckPropertiesSize(const std::string& properties) {
                                       kPropertiesBytesMax, " are allowed"));
 }
 
+// DEFLATE is as slow on random bytes as on text. Zstandard recognizes them quickly, so it tries a sample.
+bool IsWorthDeflating(std::string_view body) {
+  constexpr size_t kSampleBytesMin = 512;
+  constexpr size_t kSampleBytesMax = size_t{32} << 10;
+  const std::string_view sample = body.substr(body.size() / 2, std::min(body.size() / 8, kSampleBytesMax));
+  if (sample.size() < kSampleBytesMin) return true;
+  const auto compressed = Compress(sample, Compression::kZstd, 1);
+  return !compressed.ok() || compressed->size() < sample.size();
+}
+
 // Leaves the body unchanged if compression fails or does not make it smaller.
 void CompressBody(const EncodingRules& rules, OutgoingMessage& out) {
   const std::string_view body = out.body.view();
@@ -153,6 +163,7 @@ void CompressBody(const EncodingRules& rules, OutgoingMessage& out) {
   const Compression kind = rules.compression == BodyCompression::kLz4    ? Compression::kLz4
                            : rules.compression == BodyCompression::kZstd ? Compression::kZstd
                                                                          : Compression::kZlib;
+  if (kind == Compression::kZlib && !IsWorthDeflating(body)) return;
   auto compressed = Compress(body, kind, rules.compression_level);
   if (!compressed.ok() || compressed->size() >= body.size()) return;
   out.body = Bytes(*std::move(compressed));

@@ -71,7 +71,7 @@ struct OutgoingMessage {
 struct EncodingRules {
   size_t message_bytes_max = size_t{4} << 20;
   size_t compress_bytes_min = 4096;
-  BodyCompression compression = BodyCompression::kZlib;
+  BodyCompression compression = BodyCompression::kNone;
   int compression_level = 5;
   // Accepts any tag, reserved property names, and delays that the broker resolves; see ApacheRulesScope.
   bool lenient = false;

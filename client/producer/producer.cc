@@ -24,6 +24,11 @@ void FailSend(const Status& error, std::span<Message> messages, const SendCallba
 
 }  // namespace
 
+SendCallback client::ProducerCore::FailureLoggerOf(const Producer& producer) {
+  return ProcessContext::CheckUsable(producer.context_).ok() ? producer.core_->FailureLogger()
+                                                             : SendCallback();
+}
+
 Result<Producer> Producer::Start(ProducerOptions options) {
   auto started = client::StartCore<client::ProducerCore>(std::move(options));
   if (!started.ok()) return started.status();

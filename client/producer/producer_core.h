@@ -53,6 +53,8 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   void RequestAsync(Message message, SendOptions options, ReplyCallback callback);
   void ReplyAsync(const ReceivedMessage& request, Message reply, SendCallback callback);
   Status SendOneway(Message message, SendOptions options);
+  // The callback that `producer` gives a send without one. Empty if the producer is unusable.
+  static SendCallback FailureLoggerOf(const Producer& producer);
   // Like SendHalf, but subject to the limits of asynchronous sends. The callback thread must be running.
   void SendHalfAsync(Message message, SendOptions options, Completion<SendResult> done);
 

@@ -33,6 +33,7 @@ Status CheckProducerOptions(const ProducerOptions& options) {
             "ProducerOptions::group must not be DEFAULT_PRODUCER; choose another name"};
   }
   constexpr int64_t kMillisMax = kTimeoutMax.count();
+  const Millis drain = options.shutdown_drain == kUnsetDrain ? kTimeoutMax : options.shutdown_drain;
   const Status ranges = CheckRanges(
       "ProducerOptions", {{"send_timeout (ms)", options.send_timeout.count(), 1, kMillisMax},
                           {"async_timeout (ms)", options.async_timeout.count(), 0, kMillisMax},
@@ -44,7 +45,7 @@ Status CheckProducerOptions(const ProducerOptions& options) {
                            static_cast<int64_t>(limits::kMessageBodyBytesMax)},
                           {"compression_level", options.compression_level, 1, 9},
                           {"default_topic_queue_count", options.default_topic_queue_count, 1, 128},
-                          {"shutdown_drain (ms)", options.shutdown_drain.count(), 0, kMillisMax}});
+                          {"shutdown_drain (ms)", drain.count(), 0, kMillisMax}});
   if (!ranges.ok()) return ranges;
   if (options.batch_linger != Millis(0)) {
     if (!options.batching)
@@ -66,6 +67,7 @@ Status CheckProducerOptions(const ProducerOptions& options) {
 ProducerOptions ResolveProducerOptions(ProducerOptions options) {
   if (options.async_timeout == Millis(0))
     options.async_timeout = std::max(kDefaultAsyncTimeout, options.send_timeout);
+  if (options.shutdown_drain == kUnsetDrain) options.shutdown_drain = kTimeoutMax;
   options.batch_bytes_max = std::min(options.batch_bytes_max, options.message_bytes_max);
   return options;
 }

@@ -6,6 +6,8 @@
 namespace orbitmq::client {
 
 // Returns kInvalidArgument for the first option that is out of range.
+inline constexpr Millis kUnsetDrain = Millis::max();  // The default of ProducerOptions::shutdown_drain.
+
 Status CheckProducerOptions(const ProducerOptions& options);
 // Returns valid options with the effective `async_timeout` and `batch_bytes_max`.
 ProducerOptions ResolveProducerOptions(ProducerOptions options);

@@ -50,7 +50,6 @@ TraceWriter::TraceWriter(std::shared_ptr<ClientRuntime> runtime, ClientOptions c
   producer_options_.group = StrCat(names::kTraceProducerGroup, "-", key.group.substr(0, kGroupPartMax),
                                    key.kind == MemberKind::kProducer ? "-PRODUCE" : "-CONSUME");
   producer_options_.send_timeout = kTraceSendTimeout;
-  producer_options_.compression = BodyCompression::kNone;  // Compression would run on the loop.
 }
 
 void TraceWriter::Add(const Subject& subject, std::initializer_list<std::string_view> fields) {

@@ -2,6 +2,7 @@
 #include "client/producer/transaction_core.h"
 
 #include "client/message/received_rep.h"
+#include "client/producer/producer_options.h"
 #include "client/runtime/master_call.h"
 #include "client/runtime/option_ranges.h"
 #include "common/base/strings.h"
@@ -69,6 +70,8 @@ Result<std::shared_ptr<TransactionCore>> TransactionCore::Start(const std::share
     checker = [names = Namespace(options.client.name_space), inner = std::move(checker)](
                   const ReceivedMessage& half) { return inner(StripNamespace(names, half)); };
   }
+  // An open transaction has no timeout, and loses nothing in a shutdown, because the brokers check it.
+  if (options.shutdown_drain == kUnsetDrain) options.shutdown_drain = std::chrono::seconds(3);
   core->StartPool(std::move(checker), transaction_options.check_threads);
   auto producer = ProducerCore::Start(runtime, std::move(options),
                                       [weak = core->weak_from_this()](const BrokerRequest& request) {

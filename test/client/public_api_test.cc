@@ -79,7 +79,11 @@ struct Detached {
 class PublicApiTest : public testing::Test {
  protected:
   Producer StartProducer() const {
-    return Producer::Start({.client = client_, .group = "p", .send_timeout = kLongTimeout}).value();
+    return Producer::Start({.client = client_,
+                            .group = "p",
+                            .send_timeout = kLongTimeout,
+                            .compression = BodyCompression::kZlib})
+        .value();
   }
   PullConsumer StartPull(const std::string& topic = "T") const {
     return PullConsumer::Start({.client = client_,

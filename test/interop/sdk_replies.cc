@@ -57,6 +57,7 @@ void RequestOrRespond(Command& command) {
   options.client = command.Client(command.name());
   options.group = command.Text("group");
   options.send_timeout = Millis(40000);
+  options.compression = BodyCompression::kZlib;
   Result<Producer> producer = Producer::Start(std::move(options));
   if (!producer.ok()) return command.Fail(producer.status().ToString());
   const Status status =

@@ -104,6 +104,7 @@ void Cluster::AddClients() {
     options.send_timeout = milliseconds(3000);
     options.attempt_timeout_max = milliseconds(i == 0 ? 0 : 1200);
     options.latency_fault_avoidance = i == 1;
+    options.compression = BodyCompression::kZlib;
     producers_.push_back(std::make_unique<ProducerNode>(
         world_, NodeSpec{StrCat("p", i), StrCat("10.0.2.", i + 1), DrawSkew()}, std::move(options)));
   }

@@ -49,7 +49,6 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     removed = fixture.run("updateTopic", "-c", CLUSTER, "-t", audit, "-a", "-reserve.time", "--dry-run")
     assert "attributes={}" in removed.stdout, removed
     fixture.run("produce", "-t", audit, input="a\nb\n")
-    # The producer compresses large bodies, so they must be random to fill segments.
     fixture.run("produce", "-t", bulk, input=(random.Random(1).randbytes(12_000).hex() + "\n") * 30)
     fixture.broker_process.stop()
     backdate_log(fixture, 3)

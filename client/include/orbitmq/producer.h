@@ -58,7 +58,7 @@ enum class WhenFull : uint8_t {
 };
 
 // Options for Producer::Start(), which validates them. Options that the Java client also has have its
-// defaults, except for `batching` and `async_timeout`.
+// defaults, except for `compression`, `batching` and `async_timeout`.
 struct ProducerOptions {
   // NameServer addresses and other options common to all clients.
   ClientOptions client{};
@@ -93,11 +93,12 @@ struct ProducerOptions {
   // `maxMessageSize` (4 MiB by default).
   size_t message_bytes_max = size_t{4} << 20;
 
-  // Bodies of at least this many bytes are compressed.
+  // With `compression`, bodies of at least this many bytes are compressed.
   size_t compress_bytes_min = 4096;
 
-  // Algorithm for bodies that reach `compress_bytes_min`.
-  BodyCompression compression = BodyCompression::kZlib;
+  // Algorithm for bodies that reach `compress_bytes_min`. It runs on the thread that sends, and saves disk
+  // space and traffic. A body that does not shrink is sent unchanged. The Java client's default is kZlib.
+  BodyCompression compression = BodyCompression::kNone;
 
   // Compression level, from 1 (fastest) to 9 (smallest).
   int compression_level = 5;
@@ -115,8 +116,9 @@ struct ProducerOptions {
   // its callback, or the first callback of its automatic batch, starts. See `when_full`.
   size_t async_count_max = size_t{1} << 20;
 
-  // How long the destructor waits for pending sends before cancelling them. Range: 0 to 1 day.
-  Millis shutdown_drain{3000};
+  // How long the destructor waits for pending sends before cancelling them. Range: 0 to 1 day. By default, it
+  // waits until each has succeeded or reached its own timeout; a TransactionProducer waits 3 s.
+  Millis shutdown_drain = Millis::max();
 
   // Whether a send fails or blocks when `async_count_max` or ClientOptions::memory_bytes_max is reached.
   WhenFull when_full = WhenFull::kFail;
@@ -405,6 +407,7 @@ class ORBITMQ_EXPORT Producer final {
   const std::string& client_id() const;
 
  private:
+  friend class client::ProducerCore;
   Producer(std::shared_ptr<client::ProcessContext> context, std::shared_ptr<client::ProducerCore> core);
   std::shared_ptr<client::ProcessContext> context_;
   std::shared_ptr<client::ProducerCore> core_;

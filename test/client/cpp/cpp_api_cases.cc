@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Uses the C++ classes of librocketmq as a C++11 application does. Each case gets a topic with four queues.
 // usage: cpp_api_cases --list | CASE NAMESRV TOPIC
+#include <unistd.h>
+
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -460,6 +462,20 @@ void LogOff() {
   producer.start();
 }
 
+void FailureWithoutCallback() {
+  FILE* log = std::tmpfile();
+  const int saved = dup(STDERR_FILENO);
+  dup2(fileno(log), STDERR_FILENO);
+  auto producer = StartedProducer();
+  producer.setSendMsgTimeout(100);
+  MQMessage message(topic, "body");
+  producer.send(message, MQMessageQueue(topic, "absent", 0), nullptr);
+  producer.shutdown();
+  dup2(saved, STDERR_FILENO);
+  char text[4096] = {};
+  REQUIRE(pread(fileno(log), text, sizeof(text) - 1, 0) > 0 && strstr(text, "without a callback failed"));
+}
+
 // Shuts its client down, and checks that a shutdown on another thread does not return meanwhile.
 template <class Client>
 struct Quitter : MessageListenerConcurrently, SendCallback, PullCallback, Inbox<bool> {
@@ -549,6 +565,7 @@ int RunCase(const Arg_helper& words) {
                                              {"pulls", Pulls},
                                              {"ambiguous-names", AmbiguousNames},
                                              {"log-off", LogOff},
+                                             {"failure-without-callback", FailureWithoutCallback},
                                              {"repeated-shutdown", RepeatedShutdown},
                                              {"async-pulls", AsyncPulls},
                                              {"namespace", InNamespace}};

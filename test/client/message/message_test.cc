@@ -223,6 +223,7 @@ TEST_F(OutgoingTest, Encode_Compression_EveryCodecRoundTrips) {
 }
 
 TEST_F(OutgoingTest, Encode_SmallOrIncompressibleBody_IsNotCompressed) {
+  rules_.compression = BodyCompression::kZlib;
   Message message = Valid();
   message.body = std::string(4095, 'x');
   EXPECT_EQ(EncodeMessage(message, rules_, ids_)->sys_flag, 0);
@@ -230,6 +231,8 @@ TEST_F(OutgoingTest, Encode_SmallOrIncompressibleBody_IsNotCompressed) {
   message.body.clear();
   for (int i = 0; i < 8192; ++i) message.body.push_back(static_cast<char>(random.Next()));
   EXPECT_EQ(EncodeMessage(message, rules_, ids_)->sys_flag, 0);
+  message.body.replace(0, 3000, 3000, 'x');
+  EXPECT_EQ(EncodeMessage(message, rules_, ids_)->sys_flag, 0) << "only a sample is tried";
   rules_.compression = BodyCompression::kNone;
   message.body = std::string(50000, 'x');
   EXPECT_EQ(EncodeMessage(message, rules_, ids_)->sys_flag, 0);

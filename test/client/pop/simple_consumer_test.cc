@@ -37,6 +37,7 @@ Producer ProducerAt(const TestBroker& broker) {
   ProducerOptions options;
   options.client.namesrv_addr = broker.namesrv_addr();
   options.group = "p";
+  options.compression = BodyCompression::kZlib;
   options.send_timeout = kLong;
   return Producer::Start(options).value();
 }

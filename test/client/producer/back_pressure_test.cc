@@ -33,6 +33,7 @@ class BackPressureTest : public testing::Test {
     options.client.namesrv_addr = fake_->address().ToString();
     options.group = "p";
     options.async_count_max = count_max;
+    options.compression = BodyCompression::kZlib;
     options.when_full = WhenFull::kWait;
     options.shutdown_drain = Millis(0);
     return Producer::Start(options).value();
@@ -239,16 +240,30 @@ TEST_F(BackPressureTest, SendAsync_CompressedBody_IsChargedWithItsOriginal) {
   EXPECT_GE(producer.Statistics().memory_bytes, 200'000u);
 }
 
+TEST_F(BackPressureTest, Destructor_BrokerTakesSeconds_WaitsForTheSend) {
+  std::promise<void> never;
+  fake_->Override(proto::RequestCode::kSendMessageV2, [gate = never.get_future().share()](const auto&) {
+    gate.wait_for(Millis(3500));  // Longer than the other clients drain.
+    return std::nullopt;
+  });
+  std::future<Status> sent;
+  {
+    Producer producer =
+        Producer::Start({.client = {.namesrv_addr = fake_->address().ToString()}, .group = "p"}).value();
+    sent = SendAsync(producer, "x");
+  }
+  const Status status = sent.get();
+  EXPECT_TRUE(status.ok()) << status.ToString();
+}
+
 TEST_F(BackPressureTest, SendOneway_BrokerStopsReading_CountsUntilSent) {
   std::promise<void> resume;
   fake_->Override(proto::RequestCode::kSendMessageV2, [gate = resume.get_future().share()](const auto&) {
     gate.wait();
     return std::nullopt;
   });
-  Producer producer = Producer::Start({.client = {.namesrv_addr = fake_->address().ToString()},
-                                       .group = "p",
-                                       .compression = BodyCompression::kNone})
-                          .value();
+  Producer producer =
+      Producer::Start({.client = {.namesrv_addr = fake_->address().ToString()}, .group = "p"}).value();
   // More than the socket buffers hold.
   for (int i = 0; i < 12; ++i) ASSERT_TRUE(producer.SendOneway(NewMessage(std::string(3 << 20, 'x'))).ok());
   EXPECT_EQ(producer.Flush(Millis(200)).code(), StatusCode::kTimeout);

@@ -136,7 +136,9 @@ TEST_F(BatchingTest, SendAsync_KeysAndQueues_AreBatchedSeparately) {
 // Messages that are compressed, delayed or routed by a selector are sent individually, after earlier
 // messages.
 TEST_F(BatchingTest, SendAsync_UnbatchableMessage_KeepsOrder) {
-  StartBatching();
+  ProducerOptions options = Batching();
+  options.compression = BodyCompression::kZlib;
+  StartBatching(options);
   SendOptions by_key;
   by_key.sharding_key = "k";
   std::vector<std::shared_ptr<Sent>> sends = SendMany(3, by_key);

@@ -332,9 +332,18 @@ TEST_F(ProducerTest, Send_BothQueueAndShardingKey_IsRejected) {
   EXPECT_EQ(Send(NewMessage("x"), options).status().code(), StatusCode::kInvalidArgument);
 }
 
-TEST_F(ProducerTest, Send_LargeBody_IsCompressed) {
+TEST_F(ProducerTest, Send_LargeBody_IsNotCompressedByDefault) {
   RouteToA();
   StartProducer(Options());
+  ASSERT_TRUE(Send(NewMessage(std::string(10000, 'z'))).ok());
+  EXPECT_EQ(a_->fake.StoredBodies(kTopic)[0], std::string(10000, 'z'));
+}
+
+TEST_F(ProducerTest, Send_LargeBody_IsCompressed) {
+  RouteToA();
+  ProducerOptions options = Options();
+  options.compression = BodyCompression::kZlib;
+  StartProducer(options);
   ASSERT_TRUE(Send(NewMessage(std::string(10000, 'z'))).ok());
   EXPECT_EQ(a_->fake.sends()[0].sys_flag, sys_flag::kCompressed | sys_flag::kCompressionZlib);
   EXPECT_LT(a_->fake.StoredBodies(kTopic)[0].size(), 1000u);

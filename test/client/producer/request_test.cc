@@ -20,7 +20,9 @@ class RequestTest : public ServedClientTest {
     config.client.instance_name = "requester";
     config.async_count_max = 20;
     requester_ = &StartClient<ProducerCore>(config);
-    responder_ = &StartClient<ProducerCore>(ProducerConfig("responders"));
+    config = ProducerConfig("responders");
+    config.compression = BodyCompression::kZlib;
+    responder_ = &StartClient<ProducerCore>(config);
     StartClient<PushConsumerCore>(ConsumerConfig(),
                                   [this](std::span<const ReceivedMessage> messages, ConsumeContext&) {
                                     requests_.insert(requests_.end(), messages.begin(), messages.end());

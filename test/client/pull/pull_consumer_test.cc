@@ -32,6 +32,7 @@ class PullConsumerTest : public testing::Test {
     ProducerOptions options;
     options.client = Options().client;
     options.group = "p";
+    options.compression = BodyCompression::kZlib;
     options.send_timeout = Millis(30000);
     return Producer::Start(options).value();
   }

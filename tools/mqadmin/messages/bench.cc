@@ -129,7 +129,6 @@ class Bench final : private LoadGenerator::Transport {
       options.batching = false;  // Each message is a request, whose latency is what this command reports.
       options.retries = 0;  // No retries, so that every failure is visible and every message is stored once.
       options.message_bytes_max = kBodyBytesMax;
-      options.compression = BodyCompression::kNone;
       auto producer = Producer::Start(std::move(options));
       if (!producer.ok()) return producer.status();
       producers_.push_back(*std::move(producer));
