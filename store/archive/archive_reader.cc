@@ -428,7 +428,8 @@ Async<Bytes> ArchiveReader::SearchRecord(RecordSearch search) {
     }
   }
   // An offset after the start of a block's last record is rarely in that block.
-  std::ranges::stable_partition(uncached, [at](const auto& block) { return at <= block.second.last_record; });
+  std::stable_partition(uncached.begin(), uncached.end(),
+                        [at](const auto& block) { return at <= block.second.last_record; });
   Result<Bytes> absent = Bytes();
   for (const auto& candidate : uncached) {
     const Result<BlockPointer> block = co_await GetBlock(candidate.first, *segment, candidate.second);

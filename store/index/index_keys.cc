@@ -57,7 +57,7 @@ void AddPackedHashes(const MessageView& record, const PackedProperties& messages
   }
   // A lookup reads the whole record, so it needs each key only once.
   std::ranges::sort(hashes);
-  hashes.erase(std::ranges::unique(hashes).begin(), hashes.end());
+  hashes.erase(std::unique(hashes.begin(), hashes.end()), hashes.end());
 }
 
 }  // namespace

@@ -290,15 +290,16 @@ bool Recovery::IsStale(const ExactCheckpoint& exact) {
     }
     const QueueFiles& kind = deps_.queues.FilesOf(bounds.queue.topic, bounds.queue.queue_id);
     const int64_t file_begin = (bounds.max.value - 1) / kind.file_units * kind.file_units * kind.unit_bytes;
-    if (!deps_.files.Exists(StrCat(kind.root, "/", bounds.queue.topic, "/", bounds.queue.queue_id, "/",
-                                   OffsetFileName(file_begin)))) {
+    const std::string directory = StrCat(kind.root, "/", bounds.queue.topic, "/", bounds.queue.queue_id);
+    if (!deps_.files.Exists(StrCat(directory, "/", OffsetFileName(file_begin)))) {
       if (IsLiteQueue(bounds.queue.topic)) {
         missing_lite_queues.insert(bounds.queue.topic);
         continue;
       }
       missing = true;
-      // System topics cannot be deleted, and they hold pending delayed, timer and half messages.
-      system_queue_lost_ |= IsSystemTopic(bounds.queue.topic);
+      // A deletion also removes the directory. System topics cannot be deleted, and they hold pending
+      // delayed, timer and half messages.
+      queue_lost_ |= IsSystemTopic(bounds.queue.topic) || deps_.files.Exists(directory);
     }
   }
   return missing || !AreForgottenFrom(exact.dispatched, deps_.commit_log, std::move(missing_lite_queues));
@@ -361,7 +362,7 @@ Status Recovery::StartFromFiles() {
   // The next startup must come to the same conclusion without the exact checkpoint.
   if (Status s = FlushMark(deps_.files, deps_.options.root).Set(evidence_.flushed); !s.ok()) return s;
   if (out_.report.clean_shutdown) evidence_.flushed = std::max(evidence_.flushed, queues_end);
-  const bool queues_lost = system_queue_lost_ || queues_end.value == 0;
+  const bool queues_lost = queue_lost_ || queues_end.value == 0;
   if (queues_lost && out_.apache_checkpoint.logics_time_ms > 0) {
     if (Status s = BeginRebuild(); !s.ok()) return s;
   }
@@ -374,7 +375,7 @@ Status Recovery::StartFromFiles() {
     if (Status s = deps_.index.DropNewerThan(index_time_ms); !s.ok()) return s;
     if (Status s = deps_.index.RebuildNewest(index_time_ms); !s.ok()) return s;
   }
-  LogOffset complete = system_queue_lost_ ? LogOffset{0} : std::min(queues_end, *synced_below);
+  LogOffset complete = queue_lost_ ? LogOffset{0} : std::min(queues_end, *synced_below);
   if (deps_.options.index_enabled && !out_.report.clean_shutdown) {
     complete = std::min(complete, deps_.index.end().value_or(LogOffset{0}));
   } else if (deps_.options.index_enabled && !deps_.index.end()) {

@@ -92,10 +92,10 @@ class Recovery final {
   Outcome out_;
   Source source_ = Source::kFiles;
   LogOffset scan_begin_;
-  bool system_queue_lost_ = false;  // If set, queues are rebuilt from the entire log.
-  LogOffset dispatch_from_;         // Records below are only checked.
-  LogOffset dispatched_end_;        // Records below are in queues and index.
-  int64_t buffered_units_ = 0;      // Units buffered since the disk filled up.
+  bool queue_lost_ = false;     // If set, queues are rebuilt from the entire log.
+  LogOffset dispatch_from_;     // Records below are only checked.
+  LogOffset dispatched_end_;    // Records below are in queues and index.
+  int64_t buffered_units_ = 0;  // Units buffered since the disk filled up.
   LogOffset log_end_;
   LogOffset log_min_before_;
   LogTail::Evidence evidence_;

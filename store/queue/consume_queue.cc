@@ -99,12 +99,14 @@ ConsumeQueue::PutResult ConsumeQueue::Put(const BatchUnit& record, std::span<con
   const int64_t end = record.unit.log_offset.value + record.unit.record_bytes;
   {
     const MutexLock lock(mutex_);
-    if (end <= end_log_offset_ && !BugInjected(Bug::kDoubleDispatch))
+    const bool valid = at.value >= 0 && at.value <= kQueueOffsetMax;
+    // Recovery resumes at a missing file, which may begin or end in the middle of a batch.
+    const bool partial = valid && !batched() && at.value < max_ && max_ < record.end().value;
+    if ((end < end_log_offset_ || (end == end_log_offset_ && !partial)) && !BugInjected(Bug::kDoubleDispatch))
       return {.outcome = PutOutcome::kDuplicate};
-    if (at.value < 0 || at.value > kQueueOffsetMax) return {.outcome = PutOutcome::kRejected};
+    if (!valid) return {.outcome = PutOutcome::kRejected};
     const size_t before = tail_ == nullptr ? 0 : tail_->size();
-    // Recovery resumes after a missing file, which may have ended in the middle of a batch.
-    const bool continues = !batched() && at.value > 0 && max_ < record.end().value;
+    const bool continues = partial && at.value > 0;
     if ((at.value < max_ && !continues) || (batch_offsets_ != nullptr && at < batch_offsets_->max)) {
       // A newer record with a lower queue offset is valid only if the topic was re-created and restarts at 0.
       if (at.value != 0) return {.outcome = PutOutcome::kRejected};

@@ -352,6 +352,9 @@ bool StoreReader::StopAt(Scan& scan, Status failure) const {
 Status StoreReader::Verify(std::string_view record, const MessageView& view, const Scan& scan) const {
   const RecordIntegrity integrity = IntegrityOf(record, view);
   if (integrity == RecordIntegrity::kCorrupt) return CorruptionAt(view.log_offset, "the body CRC is wrong");
+  // Only the record CRC covers the count.
+  if (integrity != RecordIntegrity::kIntact && IsPackedBatch(view.sys_flag) && InnerMessagesOf(view).empty())
+    return CorruptionAt(view.log_offset, "the batch does not have the stated number of messages");
   if (integrity != RecordIntegrity::kSuspect || deps_.options.record_crc == RecordCrc::kNone) return {};
   const CommitLog& log = deps_.commit_log;
   const bool may_be_stale = !scan.shared_thread && !IsPackedBatch(view.sys_flag);

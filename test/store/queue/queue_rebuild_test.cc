@@ -28,6 +28,14 @@ class QueueRebuildTest : public StoreTest {
     RunFor(std::chrono::seconds(2));
     return fails();
   }
+  void AppendPackedBatch(const std::string& topic, int from, int to) {
+    std::vector<TestMessage> messages;
+    for (std::string& body : NumberedBodies(to, "m", from))
+      messages.push_back({.topic = topic, .body = std::move(body)});
+    RecordDraft draft{.bytes = {}, .record_count = 0, .crc = options.record_crc};
+    AddPackedToDraft(messages, draft);
+    ASSERT_TRUE(Await(Send(std::move(draft), {topic, 0})).ok());
+  }
   int64_t RebuildCount() {
     return store().self_repair().summaries()[static_cast<size_t>(RepairKind::kQueue)].count;
   }
@@ -47,6 +55,41 @@ TEST_F(QueueRebuildTest, MissingFile_IsRebuiltDurably_AndTheRepairIsRemembered) 
   Open();
   ExpectQueue("T", 0, NumberedBodies(100));
   EXPECT_EQ(RebuildCount(), 1);
+}
+
+TEST_F(QueueRebuildTest, LastFileIsMissing_ItsOffsetsAreNotReused) {
+  for (const char* topic : {"Packed", "Plain"}) {
+    Open();
+    if (topic == std::string("Plain")) {
+      AppendMany(40, {.topic = topic});
+    } else {
+      AppendPackedBatch(topic, 0, 20);
+      AppendPackedBatch(topic, 20, 40);  // The second file begins at 30.
+    }
+    Append({.topic = "Later", .keys = "k"});  // Without an index, recovery would scan the whole log anyway.
+    ASSERT_TRUE(Close().ok());
+    StartProcess();
+    ASSERT_TRUE(
+        files().Remove(StrCat("/store/consumequeue/", topic, "/0/", OffsetFileName(30 * kUnitBytes))).ok());
+    Open();
+    EXPECT_EQ(Append({.topic = topic, .body = "m40"}).queue_offset.value, 40) << topic;
+    ExpectQueue(topic, 0, NumberedBodies(41));
+    ASSERT_TRUE(Close().ok());
+  }
+}
+
+TEST_F(QueueRebuildTest, PackedBatchWithAWrongCount_AndNoRecordCrc_IsAnError) {
+  options.record_crc = RecordCrc::kNone;
+  Open();
+  AppendPackedBatch("T", 0, 10);
+  WaitForDispatch();
+  constexpr uint64_t kLastByteOfCount = 19;
+  Overwrite("/store/commitlog/" + OffsetFileName(0), kLastByteOfCount, "\x0B");
+  for (const bool whole : {false, true}) {
+    const QueueSlice slice = store().Read({"T", 0}, {0}, {.whole_packed_batches = whole}, nullptr);
+    EXPECT_EQ(slice.failure.code(), StatusCode::kCorrupt);
+    EXPECT_EQ(slice.next_begin.value, 0);
+  }
 }
 
 TEST_F(QueueRebuildTest, RecreatedTopic_DoesNotGetItsOldMessages) {
