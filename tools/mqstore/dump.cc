@@ -94,7 +94,7 @@ Result<WallTime> ParseDumpTime(std::string_view text) {
                        "or with a zone as 2026-01-31T13:45:10+02:00"));
 }
 
-Json RecordJson(const MessageView& record, BodyForm form) {
+Json RecordJson(const MessageView& record, BodyForm form, std::optional<LogOffset> batch) {
   Json::Members members = {{"topic", SafeText(record.topic)},
                            {"queueId", record.queue_id},
                            {"queueOffset", record.queue_offset.value},
@@ -110,6 +110,7 @@ Json RecordJson(const MessageView& record, BodyForm form) {
                            {"transaction", TransactionName(TransactionTypeOf(record.sys_flag))},
                            {"preparedTransactionOffset", record.prepared_transaction_offset},
                            {"reconsumeTimes", record.reconsume_times}};
+  if (batch) members.emplace_back("batchOffset", batch->value);
   for (const auto& [name, key] : {std::pair{"uniqueKey", property::kUniqueKey},
                                   std::pair{"keys", property::kKeys}, std::pair{"tags", property::kTags}}) {
     if (const auto value = FindProperty(record.properties, key)) members.emplace_back(name, SafeText(*value));
@@ -150,7 +151,8 @@ Result<DumpResult> DumpStore(StoreDirectory& store, const DumpFilter& filter, Bo
       MessageView message = packed.empty() ? record : splitter.ViewOf(packed[i], i);
       if (!Matches(message, filter)) continue;
       if (!packed.empty()) message.body_crc = BodyCrc(message.body);
-      const std::string line = TerminalSafeJson(RecordJson(message, form).text()) + "\n";
+      const auto batch = packed.empty() ? std::nullopt : std::optional(record.log_offset);
+      const std::string line = TerminalSafeJson(RecordJson(message, form, batch).text()) + "\n";
       if (std::fputs(line.c_str(), out) < 0)
         return Status(StatusCode::kIoError, "cannot write the output (disk full or pipe closed?)");
       ++result.printed;

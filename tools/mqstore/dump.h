@@ -35,7 +35,7 @@ struct DumpResult {
 };
 
 // Returns one record as a JSON object on one line.
-Json RecordJson(const MessageView& record, BodyForm form);
+Json RecordJson(const MessageView& record, BodyForm form, std::optional<LogOffset> batch = {});
 
 // Prints the records to `out`, one per line, in log order. Skips corrupt ranges and reports them on standard
 // error. kIoError if reading the disk or writing to `out` fails.

@@ -27,12 +27,12 @@ DEFINE_bool(h, false, "print this help, then exit");
 DEFINE_string(topic, "", "dump: only this topic");
 DEFINE_int32(queue, -1, "dump: only this queue id");
 DEFINE_string(from, "",
-              "dump: only records stored at or after this time: epoch ms, or UTC as 2026-01-31T13:45:10");
-DEFINE_string(to, "", "dump: only records stored before this time");
-DEFINE_int64(from_offset, -1, "dump: only records at or after this log offset");
-DEFINE_int64(to_offset, -1, "dump: only records before this log offset");
-DEFINE_string(key, "", "dump: only records with this key or unique key");
-DEFINE_int64(limit, -1, "dump: maximum number of records to print");
+              "dump: only messages stored at or after this time: epoch ms, or UTC as 2026-01-31T13:45:10");
+DEFINE_string(to, "", "dump: only messages stored before this time");
+DEFINE_int64(from_offset, -1, "dump: only messages at or after this log offset");
+DEFINE_int64(to_offset, -1, "dump: only messages before this log offset");
+DEFINE_string(key, "", "dump: only messages with this key or unique key");
+DEFINE_int64(limit, -1, "dump: maximum number of messages to print");
 DEFINE_bool(text, false,
             "dump: print UTF-8 bodies as decompressed text instead of the stored bytes in base64");
 DEFINE_bool(no_body, false, "dump: omit message bodies");
@@ -64,7 +64,7 @@ constexpr char kHelp[] =
     R"(inspect, repair and back up an OrbitMQ or Apache RocketMQ message store (4.9, or 5.x with the
 default file formats). DIR is the broker's storePathRootDir. Only backup works while the broker runs.
 
-  mqstore dump DIR     print records as JSON, one per line, in log order
+  mqstore dump DIR     print messages as JSON, one per line, in log order
   mqstore verify DIR   check all records, queues, index, checkpoints and config/*.json (read-only)
   mqstore repair DIR   truncate a torn tail, skip corrupt ranges, rebuild queues and index from the log;
                        keep all other records and back up replaced data to DIR/orbitmq/repair-TIME
@@ -138,7 +138,8 @@ int Dump(StoreDirectory& store, const DumpFilter& filter) {
 
 void PrintJsonFindings(const VerifyResult& result) {
   for (const Finding& finding : result.findings.list()) PrintJson(FindingJson(finding));
-  PrintJson(Json::Object({{"records", result.records},
+  PrintJson(Json::Object({{"messages", result.messages},
+                          {"records", result.records},
                           {"queues", result.queues},
                           {"queueEntries", result.queue_entries},
                           {"indexEntries", result.index_entries},
@@ -154,12 +155,13 @@ void PrintFindings(const VerifyResult& result) {
   for (const auto& [kind, count] : result.findings.omitted()) {
     std::printf("and %" PRId64 " more findings of kind: %s\n", count, kind.c_str());
   }
-  std::printf(
-      "%" PRId64 " records from log offset %" PRId64 " to %" PRId64 ", %" PRId64 " queues with %" PRId64
-      " entries, %" PRId64 " index entries: %" PRId64 " corrupt, %" PRId64 " notes%s\n",
-      result.records, result.log_begin.value, result.log_end.value, result.queues, result.queue_entries,
-      result.index_entries, result.findings.corruption_count(), result.findings.note_count(),
-      result.crashed ? " (the broker is running, or did not shut down cleanly)" : "");
+  std::printf("%" PRId64 " messages in %" PRId64 " records from log offset %" PRId64 " to %" PRId64
+              ", %" PRId64 " queues with %" PRId64 " entries, %" PRId64 " index entries: %" PRId64
+              " corrupt, %" PRId64 " notes%s\n",
+              result.messages, result.records, result.log_begin.value, result.log_end.value, result.queues,
+              result.queue_entries, result.index_entries, result.findings.corruption_count(),
+              result.findings.note_count(),
+              result.crashed ? " (the broker is running, or did not shut down cleanly)" : "");
 }
 
 int Verify(StoreDirectory& store) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "store/api/inner_batch.h"
 #include "store/api/topic_command.h"
 #include "store/archive/catalog_log.h"
 #include "store/log/log_search.h"
@@ -123,6 +124,7 @@ Result<VerifyResult> VerifyStore(StoreDirectory& store) {
           index.CheckRecord(walk.record());
           if (IsCatalogRecord(walk.record())) newest_catalog = walk.record().body;
           newest_store_time_ms = ToEpochMillis(walk.record().store_time);
+          result.messages += store::MessageCountOf(walk.record());
           if (++result.records % kRecordsPerStep == 0) bar.Show(walk.position() - result.log_begin);
           break;
         case LogWalk::Step::kCorruption:

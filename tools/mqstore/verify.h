@@ -13,6 +13,7 @@ namespace orbitmq::tools {
 // The results of the check, and the data that a repair needs.
 struct VerifyResult {
   int64_t records = 0;
+  int64_t messages = 0;  // More than `records` if there are batches.
   int64_t queues = 0;
   int64_t queue_entries = 0;
   int64_t index_entries = 0;

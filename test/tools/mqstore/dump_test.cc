@@ -72,10 +72,12 @@ TEST_F(MqstoreTest, PackedBatches_AreDumpedAsMessages_AndRepairedAsRecords) {
   }
   CloseStore();
   EXPECT_EQ(FindingsText(Verify()), "");
+  EXPECT_EQ(Verify().messages, 120);
   EXPECT_EQ(Lines(DumpText({})), 120);
   EXPECT_EQ(Lines(DumpText({.limit = 7})), 7);
   const std::string one = DumpText({.from_offset = offsets_[1] + 5, .to_offset = offsets_[1] + 6});
   EXPECT_EQ(one, DumpText({.key = "key45"}));
+  EXPECT_TRUE(one.contains(StrCat("\"batchOffset\":", offsets_[1].value, ","))) << one;
   for (const char* part : {"\"queueOffset\":45,", "\"tags\":\"tag1\"", "\"bodyText\":\"m45\"", "\"CLUSTER\""})
     EXPECT_TRUE(one.contains(part)) << part << " is not in " << one;
 
