@@ -72,7 +72,7 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   // lite_topic(), and the queue id is 0.
   int64_t queue_offset() const;
 
-  // Returns the byte position of this copy in the broker's commit log.
+  // Returns the position of this copy in the broker's commit log. Those of a batch are consecutive.
   int64_t log_offset() const;
 
   // Returns the number of times that the message has been retried: 0 on the first delivery.
