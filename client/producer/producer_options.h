@@ -5,11 +5,11 @@
 
 namespace orbitmq::client {
 
-// Returns kInvalidArgument for the first option that is out of range.
 inline constexpr Millis kUnsetDrain = Millis::max();  // The default of ProducerOptions::shutdown_drain.
 
+// Returns kInvalidArgument for the first option that is out of range.
 Status CheckProducerOptions(const ProducerOptions& options);
-// Returns valid options with the effective `async_timeout` and `batch_bytes_max`.
+// Returns valid options with the effective `async_timeout`, `shutdown_drain` and `batch_bytes_max`.
 ProducerOptions ResolveProducerOptions(ProducerOptions options);
 // Like CheckProducerOptions, for one send. `message` is its first message, or null.
 Status CheckSendOptions(const SendOptions& options, const Message* message);
