@@ -13,6 +13,8 @@ namespace orbitmq::store {
 namespace {
 
 constexpr std::string_view kIdRunPrefix = "I#";
+// A lookup by id reads every record of its run, so a run must not spread over many.
+constexpr size_t kIdRunMessagesMin = 4;
 
 // The ids that client libraries generate end with a 16-bit counter in hexadecimal.
 std::optional<uint16_t> CounterOfId(std::string_view id) {
@@ -25,9 +27,8 @@ std::optional<uint16_t> CounterOfId(std::string_view id) {
   return parsed ? std::optional(counter) : std::nullopt;
 }
 
-std::string_view RunOfId(std::string_view id) { return id.substr(0, id.size() - 2); }
+std::string_view RunOfId(std::string_view id) { return id.substr(0, id.size() - 1); }
 
-// Only then are the other ids of a run in few records, which a lookup must all read.
 bool IdsCountUp(std::span<const IndexedProperties> messages) {
   std::optional<uint16_t> previous;
   for (const IndexedProperties& message : messages) {
@@ -40,7 +41,7 @@ bool IdsCountUp(std::span<const IndexedProperties> messages) {
 
 void AddPackedHashes(const MessageView& record, const PackedProperties& messages,
                      std::vector<int32_t>& hashes) {
-  const bool in_runs = IdsCountUp(messages);
+  const bool in_runs = messages.size() >= kIdRunMessagesMin && IdsCountUp(messages);
   std::string_view run;
   std::string_view tag;
   for (const IndexedProperties& message : messages) {

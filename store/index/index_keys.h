@@ -49,7 +49,7 @@ PackedProperties PackedPropertiesOf(const MessageView& record);
 // Replaces `hashes` with those of the record's entries, in their order.
 void IndexHashesOf(const MessageView& record, const PackedProperties& packed, std::vector<int32_t>& hashes);
 
-// A packed batch whose ids count up has one entry for up to 256 of them. Returns the hash of that entry, or
+// A packed batch whose ids count up has one entry for up to 16 of them. Returns the hash of that entry, or
 // nullopt if `id` does not end with a counter.
 std::optional<int32_t> HashOfIdRun(std::string_view topic, std::string_view id);
 

@@ -165,7 +165,7 @@ TEST_F(PackedBatchesTest, ParkedPull_WakesOnlyForItsTag) {
 
 TEST_F(PackedBatchesTest, Lookups_FindSingleMessages_AlsoAfterACrash) {
   StartAt();
-  Numbers numbers = Range(200, 300);  // These ids count up, and cross a multiple of 256.
+  Numbers numbers = Range(200, 300);  // These ids count up.
   std::vector<int64_t> offsets = SendBatch(numbers);
   numbers.append_range(Range(1000, 1020, 5));
   offsets.append_range(SendBatch(Range(1000, 1020, 5)));
