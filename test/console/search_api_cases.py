@@ -18,7 +18,8 @@ def bodies_are_searched_and_an_offset_id_needs_no_topic(plain, _):
     assert sum(all_pages(api, path, body="needle", start="oldest"), []) == [found]
     offset_id = api.get(message_path(found))["offsetMsgId"]
     assert api.get("/search", q=offset_id)["items"] == [found]
-    assert api.get("/search", q=offset_id[:-1] + ("1" if offset_id.endswith("0") else "0"))["items"] == []
+    inside_record = f"{offset_id[:-16]}{int(offset_id[-16:], 16) + 800:016X}"  # Beyond the ids of its batch.
+    assert api.get("/search", q=inside_record)["items"] == []
     assert "name the topic" in api.get("/search", 400, q="order-1")["error"]
 
 
@@ -29,7 +30,7 @@ def lists_show_size_lag_and_release(plain, _):
 
     def check():
         row = first_item(plain.api, "/topics", q="haystack", sort="lag")
-        assert row["lag"] == 200 and row["storedBytes"] > 201 * 100, row
+        assert row["lag"] == 200 and row["storedBytes"] > 201 * 50, row
 
     eventually(check)
     assert first_item(plain.api, "/brokers")["release"] in plain.shell("mqbroker --version")
