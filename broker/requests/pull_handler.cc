@@ -368,7 +368,8 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
              slice.next_begin.value == job.read.offset;
   if (job.held) slice.status = ReadStatus::kOffsetFoundNull;
   Decision decision = DecideResponse(job, *deps_.options.Get(), slice);
-  if (job.held) decision.wait_max = kHoldRecheckInterval;
+  if (slice.status == ReadStatus::kOffsetFoundNull && (job.held || !decision.wait_max))
+    decision.wait_max = job.held ? kHoldRecheckInterval : kDispatchWait;
   const MonoTime now = deps_.env.clock().Monotonic();
   if (!decision.wait || !job.may_wait || now >= job.deadline) {
     return Respond(std::move(job), std::move(slice), decision);
@@ -376,13 +377,15 @@ void PullHandler::RespondOrPark(PullJob job, store::QueueSlice slice) {
   if (decision.wait_max) job.deadline = std::min(job.deadline, now + *decision.wait_max);
   // Many pulls may be parked. Their frames must not exhaust the memory budget for requests in progress.
   job.request.ReleaseFrame();
+  // A message that the queue has already would wake the pull immediately, again and again. New messages do
+  // not end a hold.
+  const int64_t awaited = job.held ? INT64_MAX : std::max(job.read.offset, slice.max.value);
   const auto shared_job = std::make_shared<PullJob>(std::move(job));
-  decision.not_parked = Park(shared_job);
+  decision.not_parked = Park(shared_job, awaited);
   if (!decision.not_parked.ok()) Respond(std::move(*shared_job), std::move(slice), decision);
 }
 
-Status PullHandler::Park(const std::shared_ptr<PullJob>& job) {
-  const int64_t awaited = job->held ? INT64_MAX : job->read.offset;  // New messages do not end a hold.
+Status PullHandler::Park(const std::shared_ptr<PullJob>& job, int64_t awaited) {
   ParkedRequests::Wait wait{.queue = job->read.queue,
                             .offset = awaited,
                             .filter = job->read.filter,

@@ -98,8 +98,8 @@ class PullHandler final {
   void AwaitArchive(PullJob job);
   // Responds with the result of the read, or parks the pull.
   void RespondOrPark(PullJob job, store::QueueSlice slice);
-  // Leaves the job unchanged if it cannot be parked.
-  Status Park(const std::shared_ptr<PullJob>& job);
+  // Waits for the message at offset `awaited`. Leaves the job unchanged if it cannot be parked.
+  Status Park(const std::shared_ptr<PullJob>& job, int64_t awaited);
   // Resumes a parked pull.
   void Wake(PullJob job, ParkedRequests::Reason reason);
   // The response to send if the pull completes now. If `wait` is set, the pull should be parked instead, if

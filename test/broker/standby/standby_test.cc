@@ -124,6 +124,20 @@ TEST_F(StandbyTest, Pull_OffsetBeyondTheSlavesQueue_DoesNotMoveTheConsumer) {
   }
 }
 
+TEST_F(StandbyTest, Pull_HeldBeforeARedirect_IsNotWokenByOldMessages) {
+  ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
+  StopSlave();
+  BrokerOptions slave = Slave();
+  slave.slave_read_enable = true;
+  StartSlave(slave);
+  ASSERT_TRUE(Eventually([&] { return RouteOf("T").size() == 2 && MaxOffsetAt(kSlave, 0) == 10; }));
+  const auto held = caller_->CallAsync(PullRequest({.offset = -1, .wait = seconds(3)}), seconds(10), kSlave);
+  const uint64_t steps_max = scheduler_.steps() + 2000;
+  scheduler_.RunUntil(kNever, [&] { return held->has_value() || scheduler_.steps() > steps_max; });
+  ASSERT_TRUE(held->has_value());
+  EXPECT_EQ((*held)->code, ResponseCode::kPullRetryImmediately);
+}
+
 TEST_F(StandbyTest, Slave_RejectsEveryMasterOnlyRequestCode) {
   Start(Master());
   ASSERT_EQ(CreateTopic("T").code, ResponseCode::kSuccess);
