@@ -10,6 +10,7 @@
 #include "common/message/delay_levels.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
+#include "common/message/priority.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/codes.h"
@@ -102,6 +103,16 @@ std::optional<PutRejection> RejectBadLightQueues(PutMessage& message, const PutC
   const auto queues = store::LightQueuesOf(message.properties);
   if (!queues.ok()) return PutRejection{kIllegal, std::string(queues.status().text())};
   return std::nullopt;
+}
+
+void ApplyPriority(PutMessage& message, const proto::TopicConfig& topic) {
+  if (!message.system.priority) return;
+  if (message.system.type == MessageType::kNormal) {
+    message.queue_id = std::min(*message.system.priority, ReadWriteQueueCount(topic) - 1);
+  } else {
+    RemoveProperty(message.properties, kPriorityProperty);
+    message.system.priority.reset();
+  }
 }
 
 std::optional<PutRejection> RouteLiteTopic(PutMessage& message, const proto::TopicConfig& topic,

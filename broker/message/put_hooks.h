@@ -57,6 +57,9 @@ std::optional<PutRejection> RejectLiteBatch(PutMessage& message, const PutContex
 std::optional<PutRejection> RejectDelayedBatch(PutMessage& message, const PutContext& context);
 std::optional<PutRejection> RejectDelayedEntry(PutMessage& message, const PutContext& context);
 
+// A priority overrides the producer's choice of queue, on a topic of any type. Transactional, delayed and
+// FIFO messages lose their priority instead. Both rules are Apache's (test/interop/suite_priority.py).
+void ApplyPriority(PutMessage& message, const proto::TopicConfig& topic);
 // Makes the lite queue that __LITE_TOPIC names the message's only light queue. It needs the topic, and
 // runs before the hooks.
 std::optional<PutRejection> RouteLiteTopic(PutMessage& message, const proto::TopicConfig& topic,

@@ -17,7 +17,6 @@
 #include "common/message/limits.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
-#include "common/message/priority.h"
 #include "common/message/recall_handle.h"
 #include "common/message/sys_flag.h"
 #include "remoting/access/cluster_key.h"
@@ -59,33 +58,7 @@ bool MaySkipWaiting(const proto::SendMessageRequestHeaderView& header, const pro
          header.producer_group.starts_with(names::kTraceProducerGroup);
 }
 
-// A priority overrides the producer's choice of queue, on a topic of any type. Transactional, delayed and
-// FIFO messages lose their priority instead. Both rules are Apache's (test/interop/suite_priority.py).
-void ApplyPriority(PutMessage& message, const proto::TopicConfig& topic) {
-  if (!message.system.priority) return;
-  if (message.system.type == MessageType::kNormal) {
-    message.queue_id = std::min(*message.system.priority, ReadWriteQueueCount(topic) - 1);
-  } else {
-    RemoveProperty(message.properties, kPriorityProperty);
-    message.system.priority.reset();
-  }
-}
-
 }  // namespace
-
-struct SendHandler::PendingResponse {
-  QueueId queue_id = 0;  // Returned to the producer. A delayed message is stored in another queue.
-  TopicRef topic;        // For statistics.
-  std::string unique_key;
-  int64_t due_ms = 0;  // Delivery time of a timer message.
-  MonoTime began;
-  BrokerStats::Stored stored;
-  std::shared_ptr<const BrokerOptions> options;
-  bool has_client_key = false;  // Whether the producer supplied unique_key.
-  bool as_singles = false;      // See SendMessageRequestHeader::orbitmq_as_singles.
-  size_t inner_count = 0;       // Number of messages in an inner batch.
-  Deduplicator::Originals originals{};
-};
 
 PutRejection RejectionOf(const Status& status, int32_t message_bytes_max) {
   // The message was written, but a crash or an election may still lose it. Clients retry after SYSTEM_ERROR;
@@ -240,7 +213,13 @@ Result<TopicRef> SendHandler::FindOrCreateTopic(const Header& header, Holder pro
   return deps_.topics.CreateWithoutTemplate(header.topic, 1, perm::kReadWrite, sys_flag, producer);
 }
 
-std::optional<PutRejection> SendHandler::AdmitTransaction(const PutMessage& message, Holder producer) const {
+std::optional<PutRejection> SendHandler::Admit(PutMessage& message, std::span<const PutHook> hooks,
+                                               const PendingResponse& pending, std::string_view sent_to,
+                                               Holder producer) const {
+  if (auto rejection = RunPutHooks(hooks, message, deps_.put)) return rejection;
+  SetTransactionOwner(message, producer.user);
+  if (const Status fits = AdmitMessage(message, sent_to, RecordCrcOf(*pending.options)); !fits.ok())
+    return Rejection(ResponseCode::kMessageIllegal, std::string(fits.text()));
   if (message.topic != names::kTransHalfTopic) return std::nullopt;
   // TransactionTracker reserves the slot when the half message is dispatched.
   const Status admitted = deps_.limits[Limit::kOpenTransactions].CheckReserve(producer);
@@ -292,23 +271,24 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   if (batch) hooks = kBatchHooks;
   if (auto rejection = batch ? std::nullopt : RouteLiteTopic(message, pending.topic->config, deps_.put))
     return Reject(request, *std::move(rejection));
-  if (auto rejection = RunPutHooks(hooks, message, deps_.put)) return Reject(request, *std::move(rejection));
-  SetTransactionOwner(message, request.holder().user);
-  if (const Status fits = AdmitMessage(message, header.topic, RecordCrcOf(*pending.options)); !fits.ok())
-    return Reject(request, {ResponseCode::kMessageIllegal, std::string(fits.text())});
-  if (auto rejection = AdmitTransaction(message, request.holder()))
+  if (auto rejection = Admit(message, hooks, pending, header.topic, request.holder()))
     return Reject(request, *std::move(rejection));
   if (batch && IsRetryTopic(header.topic)) {
     return Reject(request, {ResponseCode::kMessageIllegal,
                             StrCat("batch request does not support retry group ", header.topic)});
   }
   store::AppendRequest append;
-  if (auto rejection = Encode(message, header, request.holder(), pending, append))
-    return Reject(request, *std::move(rejection));
-  if (!wait) append.durability = store::Durability::kAppended;
+  if (!wait) {
+    append.durability = store::Durability::kAppended;
+    request.SetReplyGate(nullptr);
+  }
   // The producer would not learn that a one-way send was rejected, so one copy is better than none.
   append.ignore_in_sync_min = request.command().oneway();
   append.reject_without_replicas = true;
+  if (batch && header.orbitmq_mixed.value_or(false))
+    return AppendMixed(std::move(request), message, append, std::move(pending));
+  if (auto rejection = Encode(message, header, request.holder(), pending, append))
+    return Reject(request, *std::move(rejection));
   Append(std::move(request), std::move(append), std::move(pending));
 }
 
@@ -482,49 +462,43 @@ std::optional<PutRejection> SendHandler::EncodeBatch(PutMessage& message, Pendin
 bool SendHandler::TakesPackedBatches(const PendingResponse& pending) const {
   const proto::TopicConfig& topic = pending.topic->config;
   return deps_.format_level.active() >= store::kPackedBatchFormatLevel && !proto::IsBatchTopic(topic) &&
-         !IsDlqTopic(topic.topic_name) && DedupWindowInEffect(topic, *pending.options) == Duration::zero();
+         !IsDlqTopic(topic.topic_name) && !DeduplicatedTopicOf(pending);
+}
+
+TopicRef SendHandler::DeduplicatedTopicOf(const PendingResponse& pending) {
+  return DedupWindowInEffect(pending.topic->config, *pending.options) > Duration::zero() ? pending.topic
+                                                                                         : nullptr;
 }
 
 void SendHandler::Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending) {
-  if (append.durability == store::Durability::kAppended)
-    request.SetReplyGate(nullptr);  // WAIT=false opts out.
-  if (DedupWindowInEffect(pending.topic->config, *pending.options) > Duration::zero()) {
-    Deduplicator::Send send{request.peer()->id(), pending.topic, std::move(append), {}};
-    send.done = [this, request = std::move(request), pending = std::move(pending)](
-                    store::AppendResult result, Deduplicator::Originals originals) mutable {
-      pending.originals = std::move(originals);
-      OnAppended(request, std::move(result), pending);
-    };
-    return deduplicator_.Append(std::move(send));
-  }
-  append.done = [this, request = std::move(request), pending = std::move(pending)](
-                    store::AppendResult result) mutable { OnAppended(request, std::move(result), pending); };
-  deps_.store.Append(std::move(append));
+  const uint64_t client = request.peer()->id();
+  TopicRef deduplicated = DeduplicatedTopicOf(pending);
+  Store(client, std::move(deduplicated), std::move(append),
+        [this, request = std::move(request), pending = std::move(pending)](
+            store::AppendResult result, Deduplicator::Originals originals) mutable {
+          if (BugInjected(Bug::kAckRejected) && !result.ok()) result = store::AppendReceipt{};
+          if (!result.ok()) return RejectAppend(request, result.status());
+          pending.originals = std::move(originals);
+          ReplyStored(request, *result, pending);
+        });
 }
 
-void SendHandler::OnAppended(net::ServerRequest& request, store::AppendResult result,
-                             PendingResponse& pending) {
-  if (BugInjected(Bug::kAckRejected) && !result.ok()) result = store::AppendReceipt{};
-  if (result.ok()) return ReplyStored(request, *result, pending);
-  if (result.status().code() != StatusCode::kInvalidArgument &&
-      result.status().reason() != Reason::kLightQueueQuota) {
+void SendHandler::RejectAppend(net::ServerRequest& request, const Status& error) {
+  if (error.code() != StatusCode::kInvalidArgument && error.reason() != Reason::kLightQueueQuota)
     deps_.stats.RecordSendFailure();
-  }
   deps_.stats.RecordPutFailure();
   const auto options = deps_.options.Get();
-  if (result.status().reason() == Reason::kTooFewReplicas) {
-    return Reject(
-        request,
-        {ResponseCode::kServiceNotAvailable,
-         StrCat(result.status().text(), ". ", TooFewReplicasRemedy(*options, deps_.identity.address))},
-        Reason::kTooFewReplicas);
+  if (error.reason() == Reason::kTooFewReplicas) {
+    return Reject(request,
+                  {ResponseCode::kServiceNotAvailable,
+                   StrCat(error.text(), ". ", TooFewReplicasRemedy(*options, deps_.identity.address))},
+                  Reason::kTooFewReplicas);
   }
   // A timeout gets none of Apache's warning statuses, because clients report those as success.
-  Reject(request, RejectionOf(result.status(), options->max_message_size));
+  Reject(request, RejectionOf(error, options->max_message_size));
 }
 
-void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
-                              PendingResponse& pending) {
+void SendHandler::CountStored(const store::AppendReceipt& receipt, PendingResponse& pending) {
   const Deduplicator::Originals& originals = pending.originals;
   const size_t stored_records = receipt.log_offsets.size();
   const size_t records = std::max(stored_records, originals.size());
@@ -538,6 +512,12 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
     pending.stored.messages = static_cast<int64_t>(stored_records) * messages_per_record;
     deps_.stats.RecordPut(*pending.topic, pending.stored, deps_.env.clock().Monotonic() - pending.began);
   }
+}
+
+void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
+                              PendingResponse& pending) {
+  CountStored(receipt, pending);
+  const Deduplicator::Originals& originals = pending.originals;
   proto::SendMessageResponseHeader header;
   header.msg_id = OffsetIdsOf(deps_.identity.store_host, receipt.log_offsets, originals);
   header.queue_id = pending.queue_id;
@@ -554,6 +534,12 @@ void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendRe
         EncodeRecallHandle({topic, deps_.identity.name, pending.due_ms, pending.unique_key});
   }
   if (pending.inner_count > 0) header.batch_uniq_id = pending.unique_key;
+  Reply(request, std::move(header), pending);
+}
+
+void SendHandler::Reply(net::ServerRequest& request, proto::SendMessageResponseHeader header,
+                        PendingResponse& pending) {
+  if (pending.as_singles) header.orbitmq_mixed = true;
   header.transaction_id = std::move(pending.unique_key);
   header.msg_region = pending.options->region_id;
   header.trace_on = pending.options->trace_on;

@@ -4,7 +4,9 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
+#include <utility>
 
 #include "broker/clients/queue_locks.h"
 #include "broker/clients/requesters.h"
@@ -54,15 +56,31 @@ class SendHandler final {
 
  private:
   using Header = proto::SendMessageRequestHeaderView;
-  struct PendingResponse;  // The state needed to respond when the append completes.
+  // The state needed to respond when the append completes.
+  struct PendingResponse {
+    QueueId queue_id = 0;  // Returned to the producer. A delayed message is stored in another queue.
+    TopicRef topic;        // For statistics.
+    std::string unique_key;
+    int64_t due_ms = 0;  // Delivery time of a timer message.
+    MonoTime began;
+    BrokerStats::Stored stored;
+    std::shared_ptr<const BrokerOptions> options;
+    bool has_client_key = false;  // Whether the producer supplied unique_key.
+    bool as_singles = false;      // See SendMessageRequestHeader::orbitmq_as_singles.
+    size_t inner_count = 0;       // Number of messages in an inner batch.
+    Deduplicator::Originals originals{};
+  };
+  struct MixedBatch;
 
   std::optional<PutRejection> CheckSend(const Header& header, const net::ServerRequest& request,
                                         const BrokerOptions& options) const;
   std::optional<PutRejection> CheckAppendShare(std::string_view user, size_t bytes) const;
   Result<TopicRef> FindOrCreateTopic(const Header& header, Holder producer) const;
   Status RecordRequest(const net::ServerRequest& request, const Header& header) const;
-  // Checks the limit on open transactions for a message that has passed the hooks.
-  std::optional<PutRejection> AdmitTransaction(const PutMessage& message, Holder producer) const;
+  // Runs `hooks`, and checks the limits that depend on their result.
+  std::optional<PutRejection> Admit(PutMessage& message, std::span<const PutHook> hooks,
+                                    const PendingResponse& pending, std::string_view sent_to,
+                                    Holder producer) const;
   void RouteAndAppend(net::ServerRequest request, const Header& header, TopicRef topic,
                       std::shared_ptr<const BrokerOptions> options);
   std::optional<PutRejection> RedirectRetry(const Header& header, const net::ServerRequest& request,
@@ -75,12 +93,34 @@ class SendHandler final {
   std::optional<PutRejection> EncodeBatch(PutMessage& message, PendingResponse& pending, RecordDraft& draft,
                                           LightQueueAdmission::Names& new_queues) const;
   bool TakesPackedBatches(const PendingResponse& pending) const;
+  // Null unless the topic has a dedup.window.
+  static TopicRef DeduplicatedTopicOf(const PendingResponse& pending);
+  // Calls `done(store::AppendResult, Deduplicator::Originals)` on any thread.
+  template <class Done>
+  void Store(uint64_t client, TopicRef deduplicated, store::AppendRequest&& append, Done done) {
+    if (deduplicated)
+      return deduplicator_.Append({client, std::move(deduplicated), std::move(append), std::move(done)});
+    append.done = [done = std::move(done)](store::AppendResult result) mutable {
+      done(std::move(result), {});
+    };
+    deps_.store.Append(std::move(append));
+  }
   void Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending);
-  void OnAppended(net::ServerRequest& request, store::AppendResult result, PendingResponse& pending);
+  void RejectAppend(net::ServerRequest& request, const Status& error);
+  void CountStored(const store::AppendReceipt& receipt, PendingResponse& pending);
+  static void Reply(net::ServerRequest& request, proto::SendMessageResponseHeader header,
+                    PendingResponse& pending);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
                    PendingResponse& pending);
   void Reject(net::ServerRequest& request, PutRejection rejection, Reason reason = Reason::kNone) const;
   QueueId RandomQueue(int32_t queues);
+
+  // In mixed_batch.cc. `settings` has everything but a queue and a draft.
+  void AppendMixed(net::ServerRequest request, const PutMessage& batch, const store::AppendRequest& settings,
+                   PendingResponse pending);
+  std::optional<PutRejection> AddEntry(MixedBatch& mixed, const PutMessage& batch,
+                                       const BatchEntry& entry) const;
+  void ReplyMixed(MixedBatch& mixed);
 
   Dependencies deps_;
   Deduplicator deduplicator_;

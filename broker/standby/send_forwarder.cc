@@ -68,6 +68,9 @@ void SendForwarder::Forward(const JobRef& job) {
     deps_.replicas.PollSoon();
     return Retry(job);
   }
+  // The master may be Apache's, which would store compressed and delayed entries as plain ones.
+  if (job->request.command().Ext("orbitmqMixed") && !job->request.command().oneway())
+    return ReplyError(job->request, ResponseCode::kSystemBusy, std::string(kRejectedBySlave));
   const Duration left = job->deadline - deps_.env.clock().Monotonic();
   proto::Command command = proto::ToOwned(job->request.command());
   command.flag = (command.flag & proto::kFlagOneway) | (job->serve ? proto::kFlagForwarded : 0);

@@ -381,22 +381,26 @@ RecordCrcCheck CheckRecordCrc(std::string_view record, const MessageView& view) 
   return full ? RecordCrcCheck::kNoSpace : RecordCrcCheck::kDiffers;
 }
 
-void AppendBatchEntry(const BatchEntry& entry, std::string& out) {
+void WriteBatchEntry(const BatchEntry& entry, EntryBody body, char* out) {
   ORBITMQ_CHECK(entry.properties.size() <= kPropertiesBytesMax,
                 "the properties of a batch entry are too long");
   ORBITMQ_CHECK(entry.body.size() <= limits::kMessageBodyBytesMax, "the body of a batch entry is too long");
-  const size_t total = kBatchEntryFixedBytes + entry.body.size() + entry.properties.size();
-  const size_t at = out.size();
-  out.resize(at + total);
-  Cursor to(out.data() + at);
-  to.Put<int32_t>(static_cast<int32_t>(total));
-  to.Put<int32_t>(0);  // Magic and body CRC. Java writes 0, and receivers ignore them.
+  Cursor to(out);
+  to.Put<int32_t>(static_cast<int32_t>(BatchEntryBytes(entry)));
+  to.Put<int32_t>(
+      entry.sys_flag);  // In place of the magic and the body CRC, which Apache leaves 0 and ignores.
   to.Put<int32_t>(0);
   to.Put<int32_t>(entry.flag);
   to.Put<int32_t>(static_cast<int32_t>(entry.body.size()));
-  to.PutBytes(entry.body.data(), entry.body.size());
+  if (body == EntryBody::kInclude) to.PutBytes(entry.body.data(), entry.body.size());
   to.Put<uint16_t>(static_cast<uint16_t>(entry.properties.size()));
   to.PutBytes(entry.properties.data(), entry.properties.size());
+}
+
+void AppendBatchEntry(const BatchEntry& entry, std::string& out) {
+  const size_t at = out.size();
+  out.resize(at + BatchEntryBytes(entry));
+  WriteBatchEntry(entry, EntryBody::kInclude, out.data() + at);
 }
 
 Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entries_max) {
@@ -413,8 +417,10 @@ Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entrie
     const auto total = LoadBigEndian<int32_t>(body.data());
     if (total < 0 || static_cast<size_t>(total) > body.size()) return corrupt("total size", total);
     ByteReader reader(body.substr(0, static_cast<size_t>(total)));
-    reader.Skip(12);
     BatchEntry entry;
+    reader.Skip(sizeof(total));
+    entry.sys_flag = reader.Read<int32_t>();
+    reader.Skip(sizeof(int32_t));  // The body CRC.
     entry.flag = reader.Read<int32_t>();
     const auto body_bytes = reader.Read<int32_t>();
     entry.body = reader.ReadBytes(body_bytes);

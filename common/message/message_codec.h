@@ -175,8 +175,16 @@ struct BatchEntry {
   int32_t flag = 0;
   std::string_view body;
   std::string_view properties;
+  int32_t sys_flag = 0;  // Counts only in a mixed batch.
 };
+inline constexpr size_t kBatchEntryHeadBytes = 20;   // What precedes the body.
 inline constexpr size_t kBatchEntryFixedBytes = 22;  // The size of an entry without body and properties.
+constexpr size_t BatchEntryBytes(const BatchEntry& entry) {
+  return kBatchEntryFixedBytes + entry.body.size() + entry.properties.size();
+}
+enum class EntryBody : uint8_t { kInclude, kOmit };
+// With kOmit, the lengths still count the body, which the caller inserts when it sends the entry.
+void WriteBatchEntry(const BatchEntry& entry, EntryBody body, char* out);
 void AppendBatchEntry(const BatchEntry& entry, std::string& out);
 // kCorrupt if a length is invalid; kResourceExhausted if there are more than `entries_max` entries.
 Result<std::vector<BatchEntry>> DecodeBatch(std::string_view body, size_t entries_max);

@@ -35,6 +35,9 @@ struct BasicSendMessageRequestHeader {
   std::optional<bool> batch{};
   // An OrbitMQ extension: the batch's messages get the properties that the broker adds to a single message.
   std::optional<bool> orbitmq_as_singles{};
+  // An OrbitMQ extension: each message of the batch is treated as a single send, so it may be compressed,
+  // delayed, prioritized or for a lite topic. Allowed only after a response with the same field.
+  std::optional<bool> orbitmq_mixed{};
   BasicTopicRequestHeader<Text> rpc{};
   ORBITMQ_FIELDS(BasicSendMessageRequestHeader, ORBITMQ_REQUIRED_V2(producer_group, 'a'),
                  ORBITMQ_REQUIRED_V2(topic, 'b'), ORBITMQ_OPTIONAL_V2(default_topic, 'c'),
@@ -43,7 +46,8 @@ struct BasicSendMessageRequestHeader {
                  ORBITMQ_REQUIRED_V2(flag, 'h'), ORBITMQ_OPTIONAL_V2(properties, 'i'),
                  ORBITMQ_OPTIONAL_V2(reconsume_times, 'j'), ORBITMQ_OPTIONAL_V2(unit_mode, 'k'),
                  ORBITMQ_OPTIONAL_V2(max_reconsume_times, 'l'), ORBITMQ_OPTIONAL_V2(batch, 'm'),
-                 ORBITMQ_OPTIONAL(orbitmq_as_singles), ORBITMQ_INHERITED(rpc))
+                 ORBITMQ_OPTIONAL(orbitmq_as_singles), ORBITMQ_OPTIONAL(orbitmq_mixed),
+                 ORBITMQ_INHERITED(rpc))
 };
 using SendMessageRequestHeader = BasicSendMessageRequestHeader<std::string>;
 using SendMessageRequestHeaderView = BasicSendMessageRequestHeader<std::string_view>;
@@ -57,14 +61,15 @@ struct SendMessageResponseHeader {
   std::string recall_handle{};
   std::string msg_region{};        // extField MSG_REGION.
   std::optional<bool> trace_on{};  // extField TRACE_ON. If absent, Java clients trace and Go clients do not.
-  // An OrbitMQ extension for a batch with duplicates, whose offsets are not consecutive: the comma-separated
+  // An OrbitMQ extension for a batch whose offsets are not consecutive: the comma-separated
   // `queue_id:queue_offset` of each message.
   std::string orbitmq_positions{};
+  std::optional<bool> orbitmq_mixed{};  // The answer to orbitmq_as_singles: this broker takes mixed batches.
   ORBITMQ_FIELDS(SendMessageResponseHeader, ORBITMQ_REQUIRED(msg_id), ORBITMQ_REQUIRED(queue_id),
                  ORBITMQ_REQUIRED(queue_offset), ORBITMQ_OPTIONAL(transaction_id),
                  ORBITMQ_OPTIONAL(batch_uniq_id), ORBITMQ_OPTIONAL(recall_handle),
                  ORBITMQ_OPTIONAL_AS(msg_region, "MSG_REGION"), ORBITMQ_OPTIONAL_AS(trace_on, "TRACE_ON"),
-                 ORBITMQ_OPTIONAL(orbitmq_positions))
+                 ORBITMQ_OPTIONAL(orbitmq_positions), ORBITMQ_OPTIONAL(orbitmq_mixed))
 };
 
 // PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361).
