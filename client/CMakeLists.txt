@@ -30,6 +30,7 @@ orbitmq_module(NAME client
     producer/accumulator.cc
     producer/async_budget.cc
     producer/async_sends.cc
+    producer/broker_links.cc
     producer/ordered_keys.cc
     producer/pending_requests.cc
     producer/pending_sends.cc
@@ -38,11 +39,11 @@ orbitmq_module(NAME client
     producer/producer_options.cc
     producer/queue_query.cc
     producer/queue_selector.cc
-    producer/send_operation.cc
+    producer/send_batch.cc
     producer/send_record.cc
     producer/send_results.cc
     producer/send_window.cc
-    producer/sender.cc
+    producer/topic_requests.cc
     producer/topic_sends.cc
     producer/trace_writer.cc
     producer/transaction_core.cc

@@ -25,6 +25,7 @@ BatchResults::BatchResults(Result<SendResult> combined, std::string positions)
   if (!shared_.ok()) return;
   ids_ = std::exchange(shared_->message_id, {});
   offset_ids_ = std::exchange(shared_->offset_message_id, {});
+  recall_handles_ = std::exchange(shared_->recall_handle, {});
 }
 
 void BatchResults::Next(Result<SendResult>& result) {
@@ -36,6 +37,7 @@ void BatchResults::Next(Result<SendResult>& result) {
   if (!result.ok()) return;
   result->message_id = TakeListItem(ids_, next_id_);
   result->offset_message_id = TakeListItem(offset_ids_, next_offset_id_);
+  if (!recall_handles_.empty()) result->recall_handle = TakeListItem(recall_handles_, next_recall_handle_);
   result->queue_offset += index_++;
   if (positions_.empty()) return;
   const std::string_view position = TakeListItem(positions_, next_position_);

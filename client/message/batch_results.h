@@ -26,7 +26,9 @@ class BatchResults final {
   Result<SendResult> shared_;  // Without the lists of ids, which must not be copied with each result.
   std::string ids_;
   std::string offset_ids_;
+  std::string recall_handles_;
   std::string positions_;
+  size_t next_recall_handle_ = 0;
   int64_t index_ = 0;
   size_t next_id_ = 0;
   size_t next_offset_id_ = 0;

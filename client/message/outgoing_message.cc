@@ -156,20 +156,6 @@ bool IsWorthDeflating(std::string_view body) {
   return !compressed.ok() || compressed->size() < sample.size();
 }
 
-// Leaves the body unchanged if compression fails or does not make it smaller.
-void CompressBody(const EncodingRules& rules, OutgoingMessage& out) {
-  const std::string_view body = out.body.view();
-  if (!IsCompressible(body.size(), rules)) return;
-  const Compression kind = rules.compression == BodyCompression::kLz4    ? Compression::kLz4
-                           : rules.compression == BodyCompression::kZstd ? Compression::kZstd
-                                                                         : Compression::kZlib;
-  if (kind == Compression::kZlib && !IsWorthDeflating(body)) return;
-  auto compressed = Compress(body, kind, rules.compression_level);
-  if (!compressed.ok() || compressed->size() >= body.size()) return;
-  out.body = Bytes(*std::move(compressed));
-  out.sys_flag = WithCompression(out.sys_flag, kind);
-}
-
 Status CheckBatchMember(const Message& first, const Message& message) {
   if (message.topic != first.topic) {
     return Invalid("topic",
@@ -186,6 +172,19 @@ Status CheckBatchMember(const Message& first, const Message& message) {
 }
 
 }  // namespace
+
+void CompressBody(const EncodingRules& rules, OutgoingMessage& out) {
+  const std::string_view body = out.body.view();
+  if (!IsCompressible(body.size(), rules)) return;
+  const Compression kind = rules.compression == BodyCompression::kLz4    ? Compression::kLz4
+                           : rules.compression == BodyCompression::kZstd ? Compression::kZstd
+                                                                         : Compression::kZlib;
+  if (kind == Compression::kZlib && !IsWorthDeflating(body)) return;
+  auto compressed = Compress(body, kind, rules.compression_level);
+  if (!compressed.ok() || compressed->size() >= body.size()) return;
+  out.body = Bytes(*std::move(compressed));
+  out.sys_flag = WithCompression(out.sys_flag, kind);
+}
 
 bool HasLargeProperties(const Message& message) {
   // For the trace context, and for the properties that the SDK and the broker add.
@@ -242,6 +241,16 @@ Message RestoreMessage(std::string topic, const BatchEntry& entry) {
         message.keys.emplace_back(key);
     } else if (next->name == property::kWaitStoreMsgOk) {
       message.wait_store_ok = next->value == "true";
+    } else if (next->name == property::kDelayTimeLevel) {
+      message.delay_level = ParseInt<int32_t>(next->value).value_or(0);
+    } else if (next->name == property::kTimerDeliverMs) {
+      message.deliver_at = FromEpochMillis(ParseInt<int64_t>(next->value).value_or(0));
+    } else if (next->name == property::kTimerDelayMs) {
+      message.deliver_after = Millis(ParseInt<int64_t>(next->value).value_or(0));
+    } else if (next->name == kPriorityProperty) {
+      message.priority = ParseInt<int32_t>(next->value);
+    } else if (next->name == kLiteTopicProperty) {
+      message.lite_topic = next->value;
     } else if (next->name != property::kUniqueKey) {
       message.properties.emplace(next->name, next->value);
     }

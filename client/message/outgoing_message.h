@@ -56,11 +56,8 @@ struct OutgoingMessage {
   std::string message_id;                      // For EncodeMessages, a comma-separated list of all ids.
   bool awaits_reply = false;
   bool oneway = false;  // The broker sends no response.
-  // The send succeeds only with SendStatus::kOk, and its retries under a dedup.window are not limited.
-  bool ordered = false;
   bool has_idempotency_key = false;
-  bool as_singles = false;       // See proto::SendMessageRequestHeader::orbitmq_as_singles.
-  bool waits_for_quota = false;  // A rejection by a quota restarts the timeout.
+  bool waits_for_quota = false;                       // A rejection by a quota restarts the timeout.
   std::shared_ptr<const MessageQueue> earlier_queue;  // FailedSend::queue, if this is a resend.
   // If not null, it is set before the send completes with an error, and must live until the completion.
   std::shared_ptr<const FailedSend>* failure = nullptr;
@@ -104,9 +101,11 @@ constexpr std::string_view WaitValueOf(bool wait_store_ok) { return wait_store_o
 // Replaces `out` with the properties of a valid message, which end with the id and WAIT. They may exceed
 // kPropertiesBytesMax.
 void BuildProperties(const Message& message, std::string_view unique_id, std::string& out);
-// The inverse, for a message without a delay, a priority or an idempotency key.
+// The inverse, for a message whose own properties have no reserved name. It omits the idempotency key.
 Message RestoreMessage(std::string topic, const BatchEntry& entry);
 
+// Leaves the body unchanged if `rules` do not call for compression, or it fails or does not make it smaller.
+void CompressBody(const EncodingRules& rules, OutgoingMessage& out);
 Result<OutgoingMessage> EncodeMessage(Message message, const EncodingRules& rules, UniqueIdGenerator& ids);
 // Like EncodeMessage, but leaves the message intact. The result shares its body unless that is compressed.
 Result<OutgoingMessage> EncodeSharedMessage(const std::shared_ptr<const Message>& message,

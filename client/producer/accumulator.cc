@@ -4,47 +4,54 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/message/message_codec.h"
+#include "client/producer/broker_links.h"
+#include "client/producer/topic_sends.h"
 
 namespace orbitmq::client {
-namespace {
 
-// An inbox that a burst has grown beyond this does not keep its memory, which the budget does not cover.
-constexpr size_t kInboxBytesKept = size_t{1} << 20;
+Accumulator::Accumulator(SendContext context) : context_(std::move(context)) {}
 
-}  // namespace
+Accumulator::~Accumulator() { Close(); }
 
-void Accumulator::Start(Sender& sender) {
-  context_.sender = &sender;
+void Accumulator::Start(ClientInstance& instance) {
+  brokers_ = std::make_unique<BrokerLinks>(instance, context_, [this] { PumpAll(); });
+  context_.brokers = brokers_.get();
   const MutexLock lock(mutex_);
   lingers_ = context_.options.batch_linger > Millis(0);
 }
 
 void Accumulator::Add(const Message& message, SendRecord&& send) {
+  const Namespace& name_space = context_.name_space;
+  const OutgoingMessage* const other = send.details ? &send.details->message : nullptr;
+  const std::string_view body = other != nullptr && !other->body.empty() ? other->body.view() : message.body;
   {
     const MutexLock lock(mutex_);
     AssignId(message, context_.runtime->ids(), id_);
     BuildProperties(message, id_, properties_);
-    RecordList& list = inbox_[message.topic];
-    // Only an observer needs the exact time. The loop takes the list within the linger time.
-    const bool exact = list.records.empty() || context_.observer;
-    const MonoTime now = send.admitted = exact ? context_.Now() : list.records.back().admitted;
+    RecordQueue& sends =
+        name_space.empty() ? inbox_[message.topic] : inbox_[name_space.Qualify(message.topic)];
+    // Only an observer needs the exact time. The loop takes the sends within the linger time.
+    const bool exact = sends.empty() || context_.observer;
+    const MonoTime now = send.admitted = exact ? context_.Now() : sends.back().admitted;
     send.id_bytes = static_cast<uint8_t>(id_.size());
-    send.entry_begin = list.entries.size();
-    AppendBatchEntry({message.flag, message.body, properties_}, list.entries);
-    send.entry_bytes = static_cast<uint32_t>(list.entries.size() - send.entry_begin);
-    list.records.push_back(std::move(send));
-    const bool lingers = lingers_ && list.entries.size() < context_.options.batch_bytes_max;
+    sends.Push(std::move(send), {message.flag, body, properties_, other != nullptr ? other->sys_flag : 0});
+    const bool lingers = lingers_ && sends.bytes() < context_.options.batch_bytes_max;
     if (!WakeLoop(lingers ? Wake::kAfterLinger : Wake::kNow, now)) return;
   }
   PostDrain();
 }
 
-void Accumulator::AddSolo(const std::string& topic, SendRecord&& send) {
+void Accumulator::Add(const std::string& topic, SendRecord&& send) {
   const MonoTime now = send.admitted = context_.Now();
+  const BatchEntry entry = send.Parts();
+  send.bytes = static_cast<uint32_t>(BatchEntryBytes(entry));
   {
     const MutexLock lock(mutex_);
-    inbox_[topic].Append(std::move(send), {});
+    if (send.sharing == Sharing::kNone) {
+      inbox_[topic].Push(std::move(send));
+    } else {
+      inbox_[topic].Push(std::move(send), entry);
+    }
     if (!WakeLoop(Wake::kNow, now)) return;
   }
   PostDrain();
@@ -66,10 +73,12 @@ void Accumulator::PostDrain() {
 
 TopicSends& Accumulator::TopicOf(const std::string& name) {
   if (topics_.size() > prune_at_) {
-    std::erase_if(topics_, [](const auto& topic) { return topic.second.idle(); });
+    std::erase_if(topics_, [](const auto& topic) { return topic.second->idle(); });
     prune_at_ = 2 * topics_.size() + kIdleTopicsKept;
   }
-  return topics_.try_emplace(name, context_, name).first->second;
+  std::unique_ptr<TopicSends>& topic = topics_[name];
+  if (!topic) topic = std::make_unique<TopicSends>(context_, name);
+  return *topic;
 }
 
 void Accumulator::Drain() {
@@ -79,34 +88,30 @@ void Accumulator::Drain() {
     wake_ = Wake::kNever;
     linger_.Cancel();
   }
-  for (auto entry = drained_.begin(); entry != drained_.end();) {
-    auto& [name, list] = *entry;
-    const bool keep =
-        !list.records.empty() &&
-        list.entries.capacity() + list.records.capacity() * sizeof(SendRecord) <= kInboxBytesKept;
-    if (!list.records.empty()) {
-      for (SendRecord& send : list.records) send.serial = pending().Begin();
-      TopicOf(name).Add(list);
-    }
-    list.records.clear();
-    list.entries.clear();
-    entry = keep ? std::next(entry) : drained_.erase(entry);
-  }
+  std::erase_if(drained_, [](const auto& topic) { return topic.second.empty(); });
+  for (auto& [name, sends] : drained_) TopicOf(name).Add(sends);
 }
 
 void Accumulator::Flush() {
   Drain();
-  for (auto& [name, topic] : topics_) topic.Flush();
+  for (auto& [name, topic] : topics_) topic->Flush();
 }
 
-void Accumulator::Flush(const std::string& topic) {
-  Drain();
-  if (const auto found = topics_.find(topic); found != topics_.end()) found->second.Flush();
+void Accumulator::PumpAll() {
+  for (auto& [name, topic] : topics_) topic->PumpSoon();
 }
 
-void Accumulator::OnRouteChanged() {
-  for (auto& [name, topic] : topics_) topic.PumpSoon();
+void Accumulator::OnRouteChanged(const std::string& topic) {
+  // Any route may reveal a replica group's new master.
+  if (brokers_ && brokers_->OnRouteChanged()) return PumpAll();
+  if (const auto found = topics_.find(topic); found != topics_.end()) found->second->PumpSoon();
 }
+
+void Accumulator::AddTopics(std::set<std::string>& topics) const {
+  if (brokers_) topics.insert(brokers_->topics().begin(), brokers_->topics().end());
+}
+
+bool Accumulator::has_sent_requests() const { return brokers_ && brokers_->has_sent_requests(); }
 
 void Accumulator::StopAccepting() {
   {
@@ -119,15 +124,15 @@ void Accumulator::StopAccepting() {
 
 void Accumulator::CancelAll() {
   context_.cancelled = true;
-  if (context_.sender != nullptr) context_.sender->CancelAll();
-  for (auto& [name, topic] : topics_) topic.Flush();
+  for (auto& [name, topic] : topics_) topic->Cancel();
 }
 
 void Accumulator::Close() {
   CancelAll();
   StopAccepting();
   topics_.clear();  // Cancels their timers, because any thread may destroy this object.
-  context_.sender = nullptr;
+  context_.brokers = nullptr;
+  brokers_.reset();
 }
 
 }  // namespace orbitmq::client

@@ -3,55 +3,61 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "client/producer/send_context.h"
 #include "client/producer/send_record.h"
-#include "client/producer/topic_sends.h"
 
 namespace orbitmq::client {
 
-// Carries a producer's sends from the application's threads to the loop, where they wait by topic until they
-// can join a request (decision 0183).
+class ClientInstance;
+class TopicSends;
+
+// Carries sends from the application's threads to the loop, where they wait by topic until a broker has
+// stored them (decision 0183).
 //
-// Threads: Add on any thread; everything else on the loop.
+// Threads: Add on any thread; everything else on the loop, but not inside the completion of a send.
 // Invariant: every send completes exactly once, even if it is added after Close.
 class Accumulator final : public std::enable_shared_from_this<Accumulator> {
  public:
-  explicit Accumulator(SendContext context) : context_(std::move(context)) {}
-  ~Accumulator() { Close(); }
+  explicit Accumulator(SendContext context);
+  ~Accumulator();
 
-  // Adds a send that may share a request, and encodes its message, which must have passed
-  // CheckMessageContents.
+  // Adds a send with a callback, and encodes its message, which must have passed CheckMessageContents. The
+  // details may have another body for it.
   void Add(const Message& message, SendRecord&& send);
-  // Adds a `solo` send. `topic` is as the application names it.
-  void AddSolo(const std::string& topic, SendRecord&& send);
+  // Adds a send whose details have its completion and, unless it is rejected, its message. `topic` includes
+  // the namespace.
+  void Add(const std::string& topic, SendRecord&& send);
 
-  // `sender` must stay alive until Close.
-  void Start(Sender& sender);
-  // Ends the wait for fuller batches, and makes all added sends pending.
+  // `instance` must stay alive until Close.
+  void Start(ClientInstance& instance);
+  // Makes all added sends pending.
+  void Drain();
+  // Also ends the wait for fuller batches.
   void Flush();
-  // The same, except that the messages of other topics continue to wait.
-  void Flush(const std::string& topic);
   PendingSends& pending() { return *context_.pending; }
-  void OnRouteChanged();
+  void OnRouteChanged(const std::string& topic);
+  void AddTopics(std::set<std::string>& topics) const;
+  bool has_sent_requests() const;
 
   // Flushes, and fails the sends that are added from now on.
   void StopAccepting();
-  // Fails all sends with kCancelled, including those in the sender.
+  // Fails all sends with kCancelled.
   void CancelAll();
-  // Does both, and lets go of the sender.
+  // Does both, and lets go of the instance.
   void Close();
 
  private:
-  using Inbox = std::map<std::string, RecordList>;  // Keyed by topic.
+  using Inbox = std::map<std::string, RecordQueue>;  // Keyed by topic.
   enum class Wake : uint8_t { kNever, kAfterLinger, kNow };
 
   // Returns whether the caller must call PostDrain, after unlocking.
   bool WakeLoop(Wake wake, MonoTime now) ORBITMQ_REQUIRES(mutex_);
   void PostDrain();
-  void Drain();
   TopicSends& TopicOf(const std::string& name);
+  void PumpAll();
 
   SendContext context_;
 
@@ -66,9 +72,10 @@ class Accumulator final : public std::enable_shared_from_this<Accumulator> {
   std::string properties_ ORBITMQ_GUARDED_BY(mutex_);
 
   // Owned by the loop.
-  Inbox drained_;  // Takes turns with inbox_, so that both keep their memory.
-  std::map<std::string, TopicSends> topics_;
-  size_t prune_at_ = 0;  // The size at which idle topics are removed.
+  Inbox drained_;  // Takes turns with inbox_, so that both remember the load of their topics.
+  std::unique_ptr<BrokerLinks> brokers_;
+  std::map<std::string, std::unique_ptr<TopicSends>> topics_;
+  size_t prune_at_ = kIdleTopicsKept;  // The size at which idle topics are removed.
 };
 
 }  // namespace orbitmq::client

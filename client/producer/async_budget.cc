@@ -13,6 +13,8 @@ namespace {
 // A destination grows while it has less than this multiple of the free memory. One can therefore take 7/8 of
 // the budget, and any number of them leave some.
 constexpr size_t kShareToFreeBytes = 7;
+// That leaves almost nothing if many destinations are stuck, which they are once a send has waited this long.
+constexpr Duration kStuckAfter = std::chrono::milliseconds(500);
 
 std::string_view BrokerOf(const Message& message, const SendOptions& options, const RoutePtr& route) {
   if (options.queue) return options.queue->broker_name;
@@ -50,6 +52,9 @@ bool AsyncBudget::Fits(const Charge& charge, Wake wake) const {
   if (held == 0) return count_ < count_max_ && bytes_ <= bytes_max_;
   const bool margin = wake == Wake::kIfAnEighthIsFree;
   const size_t free = bytes_max_ - std::min(bytes_, bytes_max_);
+  if (free < bytes_max_ / 8 + charge.bytes && charge.share->marked_bytes > 0 &&
+      clock_.Monotonic() - charge.share->marked_at > kStuckAfter)
+    return false;
   return count_ + (margin ? count_ / 8 : 0) < count_max_ && charge.bytes <= free &&
          (held + (margin ? held / 8 : 0)) / kShareToFreeBytes <= free - charge.bytes;
 }
@@ -57,7 +62,32 @@ bool AsyncBudget::Fits(const Charge& charge, Wake wake) const {
 void AsyncBudget::Admit(const Charge& charge) {
   ++count_;
   bytes_ += charge.bytes;
-  charge.share->bytes += charge.bytes;
+  Share& share = *charge.share;
+  share.bytes += charge.bytes;
+  if (share.marked_bytes > 0) return;
+  share.marked_bytes = share.bytes;
+  share.marked_at = clock_.Monotonic();
+}
+
+void AsyncBudget::Remove(const Charge& charge) {
+  Share& share = *charge.share;
+  ORBITMQ_DCHECK(count_ >= charge.count && share.bytes >= charge.bytes, "a charge is released once");
+  count_ -= charge.count;
+  bytes_ -= charge.bytes;
+  share.bytes -= charge.bytes;
+  share.marked_bytes -= std::min(share.marked_bytes, charge.bytes);
+}
+
+AsyncBudget::Share* AsyncBudget::Move(const Charge& charge, const std::string& topic,
+                                      const std::string& broker) {
+  const MutexLock lock(mutex_);
+  const Charge moved{&topics_[topic].shares[broker], 1, charge.bytes};
+  if (moved.share == charge.share) return moved.share;
+  Remove(charge);
+  const bool fits = Fits(moved);
+  Admit(fits ? moved : charge);
+  if (fits) AdmitWaiters(Wake::kIfAnEighthIsFree);
+  return fits ? moved.share : nullptr;
 }
 
 std::optional<AsyncBudget::Charge> AsyncBudget::Acquire(const Message& message, const SendOptions& options,
@@ -106,10 +136,7 @@ void AsyncBudget::AdmitWaiters(Wake wake) {
 
 void AsyncBudget::Release(const Charge& charge) {
   const MutexLock lock(mutex_);
-  ORBITMQ_DCHECK(count_ >= charge.count && charge.share->bytes >= charge.bytes, "a charge is released once");
-  count_ -= charge.count;
-  bytes_ -= charge.bytes;
-  charge.share->bytes -= charge.bytes;
+  Remove(charge);
   ++progress_count_;
   AdmitWaiters(Wake::kIfAnEighthIsFree);
 }

@@ -19,8 +19,8 @@ namespace orbitmq::client {
 inline constexpr size_t kIdleTopicsKept = 256;
 
 // Limits the asynchronous sends in flight to a count and a number of bytes (decision 0183). Each destination
-// has its own share of the bytes, so one that is stuck cannot lock out the others. A destination is a topic,
-// together with a broker if the send can use only that one.
+// has its own share of the bytes, and those that are stuck cannot have the last eighth. A destination is a
+// topic, together with a broker if the send can use only that one.
 //
 // Threads: any. A Permit keeps its budget alive.
 class AsyncBudget final {
@@ -29,9 +29,14 @@ class AsyncBudget final {
   struct Share {
     size_t bytes = 0;
     size_t waiters = 0;
+    // What is left of the bytes that it held at `marked_at`. They are marked again when none is left.
+    size_t marked_bytes = 0;
+    MonoTime marked_at{};
   };
 
-  AsyncBudget(size_t count_max, size_t bytes_max) : count_max_(count_max), bytes_max_(bytes_max) {}
+  // `clock` must outlive the calls of Acquire and Move.
+  AsyncBudget(size_t count_max, size_t bytes_max, const Clock& clock)
+      : count_max_(count_max), bytes_max_(bytes_max), clock_(clock) {}
 
   // The part of the budget that some sends of one destination hold until it is passed to Release.
   struct Charge {
@@ -61,6 +66,8 @@ class AsyncBudget final {
   std::optional<Charge> Acquire(const Message& message, const SendOptions& options, size_t bytes,
                                 Duration stall_timeout = {});
   void Release(const Charge& charge);
+  // Moves the charge of one send to the share of `broker`, and returns that. Returns null if it does not fit.
+  Share* Move(const Charge& charge, const std::string& topic, const std::string& broker);
 
   // Sets the route that tells which broker a key selects. `topic` is as the application names it.
   void SetRoute(const std::string& topic, const RoutePtr& route);
@@ -84,10 +91,12 @@ class AsyncBudget final {
   Share& ShareOf(const Message& message, const SendOptions& options) ORBITMQ_REQUIRES(mutex_);
   bool Fits(const Charge& charge, Wake wake = Wake::kIfItFits) const ORBITMQ_REQUIRES(mutex_);
   void Admit(const Charge& charge) ORBITMQ_REQUIRES(mutex_);
+  void Remove(const Charge& charge) ORBITMQ_REQUIRES(mutex_);
   void AdmitWaiters(Wake wake) ORBITMQ_REQUIRES(mutex_);
 
   const size_t count_max_;
   const size_t bytes_max_;
+  const Clock& clock_;
 
   mutable Mutex mutex_;
   Condition admitted_;

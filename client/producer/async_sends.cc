@@ -4,9 +4,8 @@
 #include <utility>
 
 #include "client/message/received_rep.h"
-#include "client/producer/send_record.h"
+#include "client/producer/send_errors.h"
 #include "client/runtime/memory_limits.h"
-#include "common/base/strings.h"
 
 namespace orbitmq::client {
 namespace {
@@ -21,7 +20,7 @@ constexpr Duration kRejectionStallTimeout = std::chrono::milliseconds(100);
 // What the SDK allocates for a message in addition to its body and properties. The entry has the id and the
 // framing. Spare capacity and the callback's captures take about as much again.
 constexpr size_t kRecordOverheadBytes = sizeof(SendRecord) + 2 * 96;
-constexpr size_t kSoloOverheadBytes = kMessageOverheadBytes + sizeof(SoloSend) + sizeof(SendRecord);
+constexpr size_t kSoloOverheadBytes = kMessageOverheadBytes + sizeof(SendDetails) + sizeof(SendRecord);
 
 }  // namespace
 
@@ -44,24 +43,30 @@ AsyncSends::AsyncSends(ClientRuntime& runtime, const ProducerOptions& options,
       options_(options),
       callbacks_(std::move(callbacks)),
       observer_(observer),
-      budget_(std::make_shared<AsyncBudget>(options.async_count_max, MessageBytesMax(options.client))),
-      rejections_(std::make_shared<AsyncBudget>(SIZE_MAX,
-                                                options.client.memory_bytes_max / kBudgetToRejectedBytes)) {}
+      budget_(std::make_shared<AsyncBudget>(options.async_count_max, MessageBytesMax(options.client),
+                                            runtime.env().clock())),
+      rejections_(std::make_shared<AsyncBudget>(
+          SIZE_MAX, options.client.memory_bytes_max / kBudgetToRejectedBytes, runtime.env().clock())) {}
 
-size_t AsyncSends::MemoryOf(std::span<const Message> messages, bool solo) const {
-  size_t bytes = solo ? kSoloOverheadBytes : kRecordOverheadBytes;
-  for (const Message& message : messages) {
-    size_t properties = message.tag.size() + 2 * message.idempotency_key.size();
+size_t AsyncSends::MemoryOf(const Request& request) const {
+  const bool batch = request.messages.size() > 1;
+  const bool selects = static_cast<bool>(request.options.selector);
+  size_t bytes = request.solo ? kSoloOverheadBytes : kRecordOverheadBytes;
+  for (const Message& message : request.messages) {
+    size_t properties = message.tag.size() + message.lite_topic.size() + 2 * message.idempotency_key.size();
     for (const std::string& key : message.keys) properties += key.size() + sizeof(key);
     for (const auto& entry : message.properties)
       properties += entry.first.size() + entry.second.size() + sizeof(entry);
     bytes += message.body.size() + properties;
-    if (!solo) continue;
-    // The message is kept in addition to its encoded form, which shares the body unless it is batched or
-    // compressed.
-    const bool copied = messages.size() > 1 || IsCompressible(message.body.size(), options_);
-    bytes +=
-        (messages.size() > 1 ? kMessageOverheadBytes : 0) + (copied ? message.body.size() : 0) + properties;
+    const bool keeps_body = KeepsBody(message, options_);
+    if (!request.solo && !selects && !keeps_body) continue;
+    // The message is kept in addition to its encoded form, which may share the body.
+    const bool copied =
+        batch || IsCompressible(message.body.size(), options_) || (selects && (request.solo || !keeps_body));
+    bytes += (batch          ? kMessageOverheadBytes
+              : request.solo ? 0
+                             : sizeof(SendDetails) + sizeof(Selection)) +
+             (copied ? message.body.size() : 0) + properties;
   }
   return bytes;
 }
@@ -70,7 +75,7 @@ void AsyncSends::ReserveForRejection(AsyncSend& send) {
   // The caller may be the thread that runs the callbacks.
   const bool waits =
       !options_.client.callback_executor && !runtime_.loop().Current() && !callbacks_->Current();
-  const auto charge = rejections_->Acquire({}, {}, MemoryOf(send.messages(), true),
+  const auto charge = rejections_->Acquire({}, {}, MemoryOf({send.messages(), {}}),
                                            waits ? kRejectionStallTimeout : Duration());
   if (charge) send.permit.emplace(rejections_, *charge);
 }
@@ -81,22 +86,17 @@ bool AsyncSends::WaitsForCapacity() const {
 
 AsyncSends::Admission AsyncSends::Acquire(const Request& request) {
   const bool waits = WaitsForCapacity();
-  const size_t bytes =
-      MemoryOf(request.messages, request.solo) + (options_.ordered ? request.options.sharding_key.size() : 0);
+  const size_t bytes = MemoryOf(request) + (options_.ordered ? request.options.sharding_key.size() : 0);
   const Duration stall_timeout = waits ? request.timeout : Duration();
   const auto charge = request.messages.empty()
                           ? budget_->Acquire({}, request.options, bytes, stall_timeout)
                           : budget_->Acquire(request.messages.front(), request.options, bytes, stall_timeout);
   if (charge) return *charge;
-  const Status busy(
-      StatusCode::kBusy,
-      waits
-          ? "timed out waiting for capacity: none of the sends in flight has completed"
-          : StrCat(
-                "the sends in flight have reached async_count_max (", options_.async_count_max,
-                ") or their topic's share of memory_bytes_max (", options_.client.memory_bytes_max,
-                "); raise the limit, reduce the send rate, or let sends wait (ProducerOptions::when_full)"));
-  return busy.WithRetriable(true).WithPersisted(Persisted::kNo);
+  if (!waits) return BudgetError(options_);
+  return Status(StatusCode::kBusy,
+                "timed out waiting for capacity: none of the sends in flight has completed")
+      .WithRetriable(true)
+      .WithPersisted(Persisted::kNo);
 }
 
 AsyncSends::Admission AsyncSends::Admit(const Request& request) {
@@ -109,7 +109,7 @@ Completion<SendResult> AsyncSends::CompletionOf(std::shared_ptr<AsyncSend> send,
   const bool busy = admission.status().code() == StatusCode::kBusy;
   if (admission.ok()) send->permit.emplace(budget_, *admission);
   if (busy) ReserveForRejection(*send);
-  // Do not capture the producer: it owns the sender, which owns the completion.
+  // Do not capture the producer: it owns the accumulator, which owns the completion.
   return [thread = callbacks_, pending = std::move(send),
           started = admission.ok() || busy](Result<SendResult>&& result) mutable {
     pending->outcome.emplace(std::move(result));

@@ -9,14 +9,14 @@
 
 #include "client/producer/async_budget.h"
 #include "client/producer/ordered_keys.h"
-#include "client/producer/sender.h"
+#include "client/producer/send_record.h"
 #include "client/runtime/callback_thread.h"
 #include "client/runtime/client_observer.h"
 #include "orbitmq/producer.h"
 
 namespace orbitmq::client {
 
-// An asynchronous send that has a request of its own. It owns the messages, so that the encoded send can
+// An asynchronous send that cannot share a request. It owns the messages, so that the encoded send can
 // refer to their bodies and a failed send can return them, without a copy when the send succeeds.
 struct AsyncSend {
   AsyncSend(Message&& first, SendCallback&& receiver)
@@ -36,6 +36,12 @@ struct AsyncSend {
   OrderedKeys::Ticket ticket;  // Null unless the send is ordered.
 };
 
+// Whether a send keeps the application's buffer, instead of copying the body into a batch.
+inline bool KeepsBody(const Message& message, const ProducerOptions& options) {
+  constexpr size_t kKeptBodyBytesMin = 4096;
+  return message.body.size() >= kKeptBodyBytesMin || IsCompressible(message.body.size(), options);
+}
+
 // Admits a producer's asynchronous sends, and routes their results to hooks and callbacks.
 //
 // Threads: any. Acquire, Admit and CompletionOf may block application threads.
@@ -50,7 +56,7 @@ class AsyncSends final {
     std::span<const Message> messages;
     const SendOptions& options;
     Duration timeout{0};
-    bool solo = true;  // False if only the encoded message will be kept.
+    bool solo = true;  // False if it may share a request.
   };
   // Charges a send to the budget, or fails with kBusy.
   Admission Acquire(const Request& request);
@@ -81,7 +87,7 @@ class AsyncSends final {
   ProducerStatistics Statistics() const;
 
  private:
-  size_t MemoryOf(std::span<const Message> messages, bool solo) const;
+  size_t MemoryOf(const Request& request) const;
   bool WaitsForCapacity() const;
   // Reserves memory for a rejected send until its callback starts.
   void ReserveForRejection(AsyncSend& send);

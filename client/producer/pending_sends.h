@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
-#include <memory>
 
 #include "common/base/completion.h"
 #include "common/env/executor.h"
@@ -15,21 +14,12 @@ namespace orbitmq::client {
 //
 // Threads: owned by the client's loop.
 class PendingSends final {
-  struct Remover {
-    uint64_t serial;
-    void operator()(PendingSends* sends) const { sends->Remove(serial); }
-  };
-
  public:
   explicit PendingSends(Executor& loop) : loop_(loop) {}
 
-  // A send is pending until its token is reset, which must happen in the task that completes it.
-  using Token = std::unique_ptr<PendingSends, Remover>;
-  Token Add() { return TokenOf(Begin()); }
-  // The same without a token, for a send whose state must be small. Serials increase.
+  // Serials increase. A send must be removed in the task that completes it.
   uint64_t Begin();
   void Remove(uint64_t serial);
-  Token TokenOf(uint64_t serial) { return Token(this, Remover{serial}); }
 
   // Calls `done` once all sends that are pending now have completed, or with kTimeout at `deadline`, which
   // may be kNever.

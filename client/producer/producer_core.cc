@@ -8,6 +8,7 @@
 #include "client/message/received_rep.h"
 #include "client/producer/producer_options.h"
 #include "client/producer/queue_query.h"
+#include "client/producer/queue_selector.h"
 #include "client/producer/send_errors.h"
 #include "client/producer/trace_writer.h"
 #include "client/runtime/blocking_wait.h"
@@ -26,6 +27,11 @@ constexpr Duration kUnregisterTimeout = std::chrono::seconds(1);
 
 Status NotStored(const Status& status) { return status.WithPersisted(Persisted::kNo); }
 
+// In an ordinary batch, brokers reject or ignore these.
+bool NeedsMixedBatch(const Message& message, int32_t sys_flag) {
+  return sys_flag != 0 || IsDelayed(message) || message.priority || !message.lite_topic.empty();
+}
+
 }  // namespace
 
 ProducerCore::ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_ptr<ClientInstance> instance,
@@ -43,8 +49,9 @@ ProducerCore::ProducerCore(std::shared_ptr<ClientRuntime> runtime, std::shared_p
       callbacks_(std::make_shared<CallbackThread>(runtime_->env(), options_.client, log_)),
       observer_(ClientObserver::New(*instance_, options_.client, key_, *log_, TraceWriter::New)),
       async_(*runtime_, options_, callbacks_, observer_.get()),
-      accumulator_(std::make_shared<Accumulator>(SendContext{
-          runtime_, options_, name_space_, log_, callbacks_, async_.budget(), ordered_keys_, observer_})) {}
+      accumulator_(std::make_shared<Accumulator>(SendContext{runtime_, options_, name_space_, log_,
+                                                             callbacks_, async_.budget(), ordered_keys_,
+                                                             observer_, rules_.lenient})) {}
 
 ProducerCore::~ProducerCore() {
   if (phase_ == Phase::kClosed) return;
@@ -64,31 +71,11 @@ Result<std::shared_ptr<ProducerCore>> ProducerCore::Start(const std::shared_ptr<
   if (!instance.ok()) return instance.status();
   auto core = std::shared_ptr<ProducerCore>(
       new ProducerCore(runtime, *std::move(instance), std::move(options), std::move(on_check)));
-  runtime->loop().Post([core] { core->StartOnLoop(); });
+  runtime->loop().Post([core] {
+    core->accumulator_->Start(*core->instance_);
+    core->instance_->Attach(core.get());
+  });
   return core;
-}
-
-void ProducerCore::StartOnLoop() {
-  SenderSettings settings;
-  settings.group = options_.group;
-  settings.name_space = name_space_;
-  settings.attempt_timeout_max = options_.attempt_timeout_max;
-  settings.retries = options_.retries;
-  settings.retry_when_not_stored_ok = options_.retry_when_not_stored_ok;
-  settings.default_topic_queue_count = options_.default_topic_queue_count;
-  settings.latency_fault_avoidance = options_.latency_fault_avoidance;
-  settings.fail_without_topic = rules_.lenient;
-  settings.on_throttled = [this](const Status& rejection) {
-    async_.budget()->RecordThrottling();
-    log_->Warn("sends are waiting for a quota", {{"reason", rejection.text()}});
-  };
-  settings.on_missing_window = [this](const MessageQueue& queue) {
-    log_->Warn("idempotency keys do not prevent duplicates, because the topic has no dedup.window",
-               {{"topic", queue.topic}, {"broker", queue.broker_name}});
-  };
-  sender_ = std::make_unique<Sender>(*instance_, std::move(settings));
-  accumulator_->Start(*sender_);
-  instance_->Attach(this);
 }
 
 Status ProducerCore::CheckOpen() const {
@@ -99,56 +86,56 @@ Millis ProducerCore::TimeoutOf(const SendOptions& options, Millis usual) {
   return options.timeout > Millis(0) ? std::min(options.timeout, kTimeoutMax) : usual;
 }
 
-Result<SendTarget> ProducerCore::TargetOf(SendOptions& options, const Message* message,
-                                          SelectorThread selector_thread) const {
-  if (const Status valid = CheckSendOptions(options, message); !valid.ok()) return NotStored(valid);
-  SendTarget target;
-  target.queue = std::move(options.queue);
-  target.selector = std::move(options.selector);
-  if (message != nullptr) target.lite_topic = message->lite_topic;
-  target.key_hash = HashOfKey(target.lite_topic.empty() ? options.sharding_key : target.lite_topic);
-  if (target.queue) target.queue = name_space_.Qualify(*std::move(target.queue));
-  if (target.selector && message != nullptr) {
-    target.message = std::make_shared<const Message>(*message);
-    target.selector_thread = std::move(selector_thread);
-    if (!target.selector_thread) {
-      const Status thread = callbacks_->Start();
-      if (!thread.ok()) return NotStored(thread);
-      target.selector_thread = [callbacks = callbacks_](Task task) { callbacks->Post(std::move(task)); };
-    }
-  }
-  return target;
+void ProducerCore::SetTarget(SendRecord& send, SendOptions& options, std::string_view lite_topic) const {
+  send.key_hash = HashOfKey(lite_topic.empty() ? options.sharding_key : lite_topic);
+  if (!lite_topic.empty()) send.Details().lite_topic = lite_topic;
+  if (options.queue) send.Details().queue = name_space_.Qualify(*std::move(options.queue));
 }
 
-void ProducerCore::Enqueue(OutgoingMessage&& outgoing, SendTarget&& target, SendCall&& call) {
-  const std::string topic = outgoing.topic;
-  if (outgoing.kind != net::SendKind::kReply) outgoing.topic = name_space_.Qualify(std::move(outgoing.topic));
+Result<SendRecord> ProducerCore::TargetOf(SendOptions& options, const Message* message,
+                                          SelectorThread selector_thread) const {
+  if (const Status valid = CheckSendOptions(options, message); !valid.ok()) return NotStored(valid);
+  SendRecord send;
+  SetTarget(send, options, message != nullptr ? message->lite_topic : std::string_view());
+  if (!options.selector || message == nullptr) return send;
+  if (const Status thread = selector_thread ? Status() : callbacks_->Start(); !thread.ok())
+    return NotStored(thread);
+  send.Details().selection = std::make_shared<Selection>(
+      Selection{std::move(options.selector), *message, std::move(selector_thread)});
+  return send;
+}
+
+void ProducerCore::Enqueue(OutgoingMessage&& outgoing, SendRecord&& send, SendCall&& call) {
+  const std::string topic =
+      outgoing.kind == net::SendKind::kReply ? outgoing.topic : name_space_.Qualify(outgoing.topic);
   outgoing.oneway = call.mode == SendMode::kOneway;
   outgoing.waits_for_quota =
       call.mode == SendMode::kAsync && options_.when_full == WhenFull::kWait && !outgoing.earlier_queue;
   outgoing.failure = call.failure;
   outgoing.positions = std::move(call.positions);
-  SendRecord send{.key = call.key, .timeout = call.timeout, .key_hash = target.key_hash};
-  send.solo = std::make_unique<SoloSend>(SoloSend{.done = std::move(call.done),
-                                                  .message = std::move(outgoing),
-                                                  .target = std::move(target),
-                                                  .blocking = call.mode == SendMode::kBlocking,
-                                                  .blocks_key = call.blocks_key});
-  accumulator_->AddSolo(topic, std::move(send));
+  send.key = call.key;
+  send.timeout = call.timeout;
+  send.blocking = call.mode == SendMode::kBlocking;
+  SendDetails& details = send.Details();
+  details.message = std::move(outgoing);
+  details.done = std::move(call.done);
+  details.blocks_key = call.blocks_key;
+  accumulator_->Add(topic, std::move(send));
 }
 
 void ProducerCore::Reject(const Status& error, SendCall&& call) {
   if (call.key == nullptr) return call.done(error);
-  SendRecord send{.key = call.key, .timeout = call.timeout, .key_hash = HashOfKey(call.key->sharding_key)};
-  send.solo = std::make_unique<SoloSend>(SoloSend{.done = std::move(call.done),
-                                                  .error = error,
-                                                  .over_budget = call.over_budget,
-                                                  .blocks_key = call.blocks_key});
-  accumulator_->AddSolo(std::string(call.key->topic), std::move(send));
+  SendRecord send{.key_hash = HashOfKey(call.key->sharding_key)};
+  send.Details().error = error;
+  send.details->over_budget = call.over_budget;
+  OutgoingMessage none;
+  none.topic = call.key->topic;
+  call.mode = SendMode::kAsync;
+  Enqueue(std::move(none), std::move(send), std::move(call));
 }
 
-Status ProducerCore::CheckOrderable(const OrderedKey* key, const SendTarget& target) const {
-  if (key != nullptr || !options_.ordered || !target.has_fixed_queue()) return {};
+Status ProducerCore::CheckOrderable(const OrderedKey* key, const SendRecord& send) const {
+  if (key != nullptr || !options_.ordered || !send.has_fixed_queue()) return {};
   return {StatusCode::kInvalidArgument,
           "ProducerOptions::ordered cannot order one-way sends, requests, or sends with a queue or selector; "
           "use SendAsync with a sharding key, or another producer"};
@@ -214,6 +201,11 @@ Status ProducerCore::Submit(const std::shared_ptr<Message>& message, SendCall&& 
   auto outgoing = call.half ? EncodeHalfMessage(std::move(*message), options_.group, rules_, runtime_->ids())
                             : EncodeSharedMessage(message, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(NotStored(outgoing.status()));
+  if (call.mode == SendMode::kBlocking && !call.half && CanBatch(*message, call.options, options_)) {
+    target->sharing =
+        NeedsMixedBatch(*message, outgoing->sys_flag) ? Sharing::kMixedBatches : Sharing::kOurBrokers;
+    target->wait_store_ok = message->wait_store_ok;
+  }
   Enqueue(*std::move(outgoing), *std::move(target), std::move(call));
   return {};
 }
@@ -243,8 +235,9 @@ void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendCall&& call) 
 }
 
 bool ProducerCore::IsBatchable(const Message& message, const SendOptions& options) const {
-  return CanBatch(message, options, options_) && !(options_.ordered && options.queue) && CheckOpen().ok() &&
-         CheckSendOptions(options, &message).ok() && CheckMessageContents(message, rules_).ok();
+  return CanBatch(message, options, options_) && !(options_.ordered && (options.queue || options.selector)) &&
+         CheckOpen().ok() && CheckSendOptions(options, &message).ok() &&
+         CheckMessageContents(message, rules_).ok();
 }
 
 std::optional<ProducerCore::SendCall> ProducerCore::PrepareAsync(const std::shared_ptr<AsyncSend>& send,
@@ -290,16 +283,32 @@ void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallb
   }
   SendRecord send{.key = EnterKey({&message, 1}, options),
                   .timeout = timeout,
-                  .key_hash = HashOfKey(options.sharding_key),
                   .charged_bytes = static_cast<uint32_t>(admission->bytes),
                   .share = admission->share,
                   .callback = std::move(callback),
                   .wait_store_ok = message.wait_store_ok};
-  if (options.queue) send.Extras().queue = name_space_.Qualify(*std::move(options.queue));
-  if (!message.idempotency_key.empty()) send.Extras().idempotency_key = message.idempotency_key;
-  if (message.resend_token.rep) send.Extras().resend_token = message.resend_token;
-  if (!observed.empty()) send.Extras().observed = std::move(observed);
-  accumulator_->Add(message, std::move(send));
+  SetTarget(send, options, message.lite_topic);
+  if (!message.idempotency_key.empty()) send.Details().idempotency_key = message.idempotency_key;
+  if (message.resend_token.rep) send.Details().resend_token = message.resend_token;
+  if (!observed.empty()) send.Details().observed = std::move(observed);
+  const bool keeps_body = KeepsBody(message, options_);
+  std::shared_ptr<const Message> kept;
+  if (options.selector) {
+    const auto& selection = send.Details().selection =
+        std::make_shared<Selection>(std::move(options.selector), std::move(message));
+    kept = {selection, &selection->message};
+  } else if (keeps_body) {
+    kept = std::make_shared<const Message>(std::move(message));
+  }
+  if (keeps_body) {
+    SendDetails& details = send.Details();
+    details.uncompressed_body = details.message.body = Bytes(kept, kept->body);
+    CompressBody(rules_, details.message);
+  }
+  const Message& sent = kept ? *kept : message;
+  const bool mixed = NeedsMixedBatch(sent, keeps_body ? send.details->message.sys_flag : 0);
+  send.sharing = mixed ? Sharing::kMixedBatches : Sharing::kAnyBroker;
+  accumulator_->Add(sent, std::move(send));
 }
 
 void ProducerCore::SendBatchAsync(std::vector<Message> messages, SendOptions options, SendCallback callback) {
@@ -402,10 +411,9 @@ void ProducerCore::Request(Message message, SendOptions options, Completion<Rece
       then(std::move(result));
     };
     if (self->phase_ != Phase::kRunning) return sent(self->CheckOpen());
-    self->accumulator_->Flush(request.topic);
-    request.topic = self->name_space_.Qualify(std::move(request.topic));
-    self->sender_->Begin(Sender::NewSend(std::move(request), std::move(to), timeout, std::move(sent)),
-                         self->accumulator_->pending().Add());
+    self->Enqueue(std::move(request), std::move(to),
+                  {.done = std::move(sent), .timeout = std::chrono::ceil<Millis>(timeout)});
+    self->accumulator_->Drain();  // Before a shutdown can come between.
   });
 }
 
@@ -417,8 +425,8 @@ void ProducerCore::Reply(const ReceivedMessage& request, Message reply, Duration
   auto outgoing = EncodeReply(std::move(reply), request, rules_, runtime_->ids());
   if (!outgoing.ok()) return done(outgoing.status().WithPersisted(Persisted::kNo));
   // The broker that accepted the request may be the only one to which the requester is connected.
-  SendTarget target;
-  target.queue = MessageQueue{outgoing->topic, request.queue().broker_name, 0};
+  SendRecord target;
+  target.Details().queue = MessageQueue{outgoing->topic, request.queue().broker_name, 0};
   // A reply is useless after the requester's timeout, so it never joins a backlog.
   SendCall call{.mode = SendMode::kBlocking, .timeout = std::chrono::ceil<Millis>(timeout)};
   call.done = [done = std::move(done)](Result<SendResult> sent) mutable {
@@ -525,11 +533,8 @@ void ProducerCore::FinishShutdown() {
   ORBITMQ_DCHECK(accumulator_->pending().size() == 0 && pending_requests_.pending() == 0,
                  "only callbacks outlast the shutdown");
   phase_ = Phase::kClosed;
-  // Deferred because the caller may be inside one of the sender's completions.
-  runtime_->loop().Post([self = shared_from_this()] {
-    self->accumulator_->Close();
-    self->sender_.reset();
-  });
+  // Deferred because the caller may be inside the completion of a send.
+  runtime_->loop().Post([self = shared_from_this()] { self->accumulator_->Close(); });
   auto waiters = std::exchange(shutdown_waiters_, {});
   for (auto& waiter : waiters) waiter(ShutdownResult());
   runtime_->Release(this);
@@ -537,14 +542,8 @@ void ProducerCore::FinishShutdown() {
 
 Result<Done> ProducerCore::ShutdownResult() const { return ToResult(shutdown_status_); }
 
-void ProducerCore::OnRouteChanged(const std::string& /*topic*/) {
-  // Any route may reveal a replica group's new master.
-  if (sender_) sender_->OnRouteChanged();
-  accumulator_->OnRouteChanged();
-}
-
 void ProducerCore::AddTopics(std::set<std::string>& topics) const {
-  if (sender_) topics.insert(sender_->topics().begin(), sender_->topics().end());
+  accumulator_->AddTopics(topics);
   // Every broker that supports transactions has this topic. Its route connects the producer to all brokers
   // that may send transaction checks, even if the process has sent nothing since restarting after a crash.
   if (on_transaction_check_) topics.emplace(names::kTransHalfTopic);

@@ -12,7 +12,6 @@
 #include "client/producer/accumulator.h"
 #include "client/producer/async_sends.h"
 #include "client/producer/pending_requests.h"
-#include "client/producer/sender.h"
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/callback_thread.h"
 #include "client/runtime/client_instance.h"
@@ -99,14 +98,14 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   ClientObserver* observer() const override { return observer_.get(); }
   void AddTopics(std::set<std::string>& topics) const override;
   void FillHeartbeat(proto::HeartbeatData& heartbeat) const override;
-  void OnRouteChanged(const std::string& topic) override;
+  void OnRouteChanged(const std::string& topic) override { accumulator_->OnRouteChanged(topic); }
   void OnRegisteredWithBroker() override {}
   void OnEvent(const ClientEvent& event) override { callbacks_->Emit(event); }
   bool wants_events() const override { return static_cast<bool>(options_.client.on_event); }
   void OnConnectionClosed(const Endpoint&) override {}
   void PersistOffsets() override {}
   void OnBrokerRequest(BrokerRequest request) override;
-  bool ReceivesFromMasters() const override { return sender_ && sender_->has_sent_requests(); }
+  bool ReceivesFromMasters() const override { return accumulator_->has_sent_requests(); }
   bool AcceptReply(const ReceivedMessage& reply) override { return pending_requests_.OnReply(reply); }
 
  private:
@@ -124,22 +123,22 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
     OrderedKey* key = nullptr;                             // Null unless the send is ordered.
     std::shared_ptr<const FailedSend>* failure = nullptr;  // See OutgoingMessage::failure.
     bool half = false;
-    bool over_budget = false;                                   // See SoloSend.
-    OrderedKeys::When blocks_key = OrderedKeys::When::kAlways;  // See SoloSend.
+    bool over_budget = false;                                   // See SendDetails.
+    OrderedKeys::When blocks_key = OrderedKeys::When::kAlways;  // See SendDetails.
     std::shared_ptr<std::string> positions{};                   // See OutgoingMessage.
   };
 
-  void StartOnLoop();
   static Millis TimeoutOf(const SendOptions& options, Millis usual);
   Status CheckOpen() const;
   OrderedKey* EnterKey(std::span<const Message> messages, const SendOptions& options) const;
-  Status CheckOrderable(const OrderedKey* key, const SendTarget& target) const;
+  Status CheckOrderable(const OrderedKey* key, const SendRecord& send) const;
   // Observes a blocking send, and gives it its place in the order.
   void PrepareBlocking(std::span<Message> messages, SendCall& call);
   SendCallback FailureLogger() const;
   // Whether a message may share a request. It is then valid, except perhaps for its topic.
   bool IsBatchable(const Message& message, const SendOptions& options) const;
-  // Does for an asynchronous solo send what PrepareBlocking does. Returns nullopt if it has been rejected.
+  // Does for an asynchronous send that cannot share a request what PrepareBlocking does. Returns nullopt if
+  // it has been rejected.
   std::optional<SendCall> PrepareAsync(const std::shared_ptr<AsyncSend>& send, SendOptions&& options,
                                        ClientObserver::SendStates observed,
                                        const AsyncSends::Admission& admission);
@@ -148,11 +147,13 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   // Admits, observes and submits a send whose completion does not need the callback thread.
   Status SubmitWithoutCallback(Message message, SendCall&& call);
   void SubmitBatch(std::vector<Message>& messages, SendCall&& call);
-  void Enqueue(OutgoingMessage&& outgoing, SendTarget&& target, SendCall&& call);
+  void Enqueue(OutgoingMessage&& outgoing, SendRecord&& send, SendCall&& call);
   // Fails a send immediately or, if it is ordered, in its turn.
   void Reject(const Status& error, SendCall&& call);
-  Result<SendTarget> TargetOf(SendOptions& options, const Message* message,
+  // Returns a send that has only what selects its queue, which it takes out of `options`.
+  Result<SendRecord> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
+  void SetTarget(SendRecord& send, SendOptions& options, std::string_view lite_topic) const;
   void BeginDrain(Duration drain);
   void Unregister();
   void FinishShutdown();
@@ -176,7 +177,6 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   const std::shared_ptr<Accumulator> accumulator_;
 
   // Owned by the loop.
-  std::unique_ptr<Sender> sender_;
   PendingRequests pending_requests_{runtime_->loop()};
   enum class Phase : uint8_t { kRunning, kDraining, kClosed };
   Phase phase_ = Phase::kRunning;

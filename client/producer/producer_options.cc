@@ -94,16 +94,12 @@ Status CheckSendOptions(const SendOptions& options, const Message* message) {
 }
 
 bool CanBatch(const Message& message, const SendOptions& options, const ProducerOptions& producer) {
-  // Brokers ignore the priorities of the messages in a batch, and Apache's also their lite topics. Names with
-  // a leading % are retry topics, dead-letter topics and light message queues.
-  if (!producer.batching || IsDelayed(message) || message.priority || !message.lite_topic.empty() ||
-      message.topic.starts_with('%') || std::ranges::any_of(message.properties, MayInstructBroker))
-    return false;
-  if (message.body.size() >= producer.batch_bytes_max || IsCompressible(message.body.size(), producer) ||
-      HasLargeProperties(message))
+  // Names with a leading % are retry topics, dead-letter topics and light message queues.
+  if (!producer.batching || message.topic.starts_with('%') ||
+      std::ranges::any_of(message.properties, MayInstructBroker) || HasLargeProperties(message))
     return false;
   const EarlierSend* earlier = EarlierSendOf(message);
-  return !options.selector && (earlier == nullptr || !earlier->queue) &&
+  return (earlier == nullptr || !earlier->queue) &&
          (options.timeout <= Millis(0) || options.timeout > producer.batch_linger);
 }
 

@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
+#include "client/producer/send_errors.h"
 #include "common/base/crc32.h"
 #include "common/base/java_hash.h"
 
@@ -19,6 +21,9 @@ constexpr Step kSteps[] = {{Millis(50), Millis(0)},       {Millis(100), Millis(0
                            {Millis(3000), Millis(6000)},  {Millis(5000), Millis(10000)},
                            {Millis(15000), Millis(30000)}};
 
+// Sends that can use any queue pass over a broker that has been silent for this long.
+constexpr Duration kSilenceMax = std::chrono::milliseconds(250);
+
 }  // namespace
 
 Duration QuarantineFor(Duration latency) {
@@ -28,16 +33,51 @@ Duration QuarantineFor(Duration latency) {
   return Duration::zero();
 }
 
+const BrokerHealth::Broker& BrokerHealth::Find(const std::string& broker_name) const {
+  static const Broker& unknown = *new Broker;  // A send may outlive static objects.
+  const auto found = brokers_.find(broker_name);
+  return found == brokers_.end() ? unknown : found->second;
+}
+
 void BrokerHealth::Record(const std::string& broker_name, Duration latency, MonoTime now) {
-  const Duration quarantine = QuarantineFor(latency);
-  if (quarantine == Duration::zero()) return;
-  MonoTime& until = avoid_until_.try_emplace(broker_name, now).first->second;
-  until = std::max(until, now + quarantine);
+  MonoTime& until = brokers_[broker_name].avoid_until;
+  until = std::max(until, now + QuarantineFor(latency));
+}
+
+void BrokerHealth::BeginRequest(const std::string& broker_name, MonoTime now) {
+  Broker& broker = brokers_[broker_name];
+  if (broker.requests++ == 0) broker.silent_at = now + kSilenceMax;
+  if (!broker.outage.ok()) broker.probe_at = now + BackoffAfter(++broker.probes);
+}
+
+void BrokerHealth::EndRequest(const std::string& broker_name, MonoTime now) {
+  Broker& broker = brokers_[broker_name];
+  --broker.requests;
+  broker.silent_at = now + kSilenceMax;
+}
+
+void BrokerHealth::BeginOutage(const std::string& broker_name, const Status& error, MonoTime now) {
+  Broker& broker = brokers_[broker_name];
+  if (std::exchange(broker.outage, error).ok()) broker.probe_at = now + BackoffAfter(broker.probes = 0);
+}
+
+bool BrokerHealth::EndOutage(const std::string& broker_name) {
+  return !std::exchange(brokers_[broker_name].outage, {}).ok();
 }
 
 bool BrokerHealth::Available(const std::string& broker_name, MonoTime now) const {
-  const auto found = avoid_until_.find(broker_name);
-  return found == avoid_until_.end() || found->second <= now;
+  const Broker& broker = Find(broker_name);
+  return broker.avoid_until <= now && (broker.requests == 0 || now < broker.silent_at);
+}
+
+MonoTime BrokerHealth::SilentAt(const std::string& broker_name, MonoTime now) const {
+  const Broker& broker = Find(broker_name);
+  return broker.requests > 0 && now < broker.silent_at ? broker.silent_at : kNever;
+}
+
+std::optional<MonoTime> BrokerHealth::OutageOf(const std::string& broker_name, MonoTime now) const {
+  const Broker& broker = Find(broker_name);
+  return !broker.outage.ok() && now < broker.probe_at ? std::optional(broker.probe_at) : std::nullopt;
 }
 
 template <class Wanted>
@@ -51,7 +91,8 @@ std::optional<size_t> QueueRotation::Find(const std::vector<MessageQueue>& queue
 
 std::optional<size_t> QueueRotation::Next(const std::vector<MessageQueue>& queues, const Avoid& avoid) {
   const auto usable = [&avoid](const MessageQueue& q) {
-    return avoid.routes == nullptr || avoid.routes->HasMaster(q.broker_name);
+    return (avoid.routes == nullptr || avoid.routes->HasMaster(q.broker_name)) &&
+           (avoid.health == nullptr || !avoid.health->OutageOf(q.broker_name, avoid.now));
   };
   const auto other_broker = [&](const MessageQueue& q) {
     return q.broker_name != avoid.last_broker && usable(q);

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "client/runtime/route_cache.h"
@@ -22,16 +22,39 @@ Duration QuarantineFor(Duration latency);
 // A failed send is recorded with this latency, which results in a 10 s quarantine.
 inline constexpr Duration kFailedSendLatency = std::chrono::seconds(10);
 
-// Tracks brokers that have failed or responded slowly. Does not read the clock.
+// What a producer's requests have shown about each broker. Does not read the clock.
 // Threads: owned by the client's loop.
 class BrokerHealth final {
  public:
   // Can only extend a quarantine; a fast response does not shorten it.
   void Record(const std::string& broker_name, Duration latency, MonoTime now);
+  // During an outage, this request is the probe, and the next one waits for a backoff.
+  void BeginRequest(const std::string& broker_name, MonoTime now);
+  void EndRequest(const std::string& broker_name, MonoTime now);
+  void BeginOutage(const std::string& broker_name, const Status& error, MonoTime now);
+  // Returns whether there was one.
+  bool EndOutage(const std::string& broker_name);
+
+  // False if the broker is in quarantine, or has left its requests unanswered for a while.
   bool Available(const std::string& broker_name, MonoTime now) const;
+  // When the latter will be so. kNever if it is so already, or if there is no request.
+  MonoTime SilentAt(const std::string& broker_name, MonoTime now) const;
+  // Set if no request may be sent before that time.
+  std::optional<MonoTime> OutageOf(const std::string& broker_name, MonoTime now) const;
+  Status OutageError(const std::string& broker_name) const { return Find(broker_name).outage; }
 
  private:
-  std::unordered_map<std::string, MonoTime> avoid_until_;
+  struct Broker {
+    MonoTime avoid_until{};
+    size_t requests = 0;
+    MonoTime silent_at{};
+    Status outage;
+    int probes = 0;
+    MonoTime probe_at{};
+  };
+  const Broker& Find(const std::string& broker_name) const;
+
+  std::map<std::string, Broker> brokers_;
 };
 
 // Round robin over a topic's queues that avoids the broker of the last failed attempt. Starts at a random
@@ -42,14 +65,12 @@ class QueueRotation final {
 
   struct Avoid {
     std::string_view last_broker;          // Empty on the first attempt.
-    const BrokerHealth* health = nullptr;  // If null, all brokers are considered healthy.
+    const BrokerHealth* health = nullptr;  // If set, brokers in an outage are skipped.
     MonoTime now;
     const RouteCache* routes = nullptr;  // If set, brokers without a master are skipped.
   };
   // Returns the index of the queue to use, or nullopt if none is usable.
   std::optional<size_t> Next(const std::vector<MessageQueue>& queues, const Avoid& avoid);
-  // For a caller that makes its own choice: the next queue is at this index, modulo their number.
-  size_t position() const { return next_; }
   void Advance(size_t queues) { next_ += static_cast<uint32_t>(queues); }
 
  private:

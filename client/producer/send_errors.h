@@ -2,6 +2,7 @@
 // Classifies the errors of a send attempt to decide whether and how to retry.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <string_view>
 
@@ -9,6 +10,8 @@
 #include "client/runtime/master_call.h"
 #include "common/base/clock.h"
 #include "common/base/reason.h"
+#include "common/base/strings.h"
+#include "orbitmq/producer.h"
 #include "orbitmq/status.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "remoting/protocol/codes.h"
@@ -20,6 +23,12 @@ inline constexpr Duration kAttemptTimeMin = std::chrono::milliseconds(50);
 // The same after a quota rejection. The broker may store the next attempt and delay its response, and a
 // timeout would then turn a clear rejection into an unknown outcome.
 inline constexpr Duration kThrottledAttemptTimeMin = proto::kQuotaDelayMax + std::chrono::milliseconds(200);
+
+// The backoff before the same brokers are tried again doubles each time, up to kBackoffMax.
+inline constexpr Duration kBackoffMax = std::chrono::milliseconds(500);
+inline Duration BackoffAfter(int backoffs) {
+  return std::min<Duration>(std::chrono::milliseconds(50) * (1 << std::min(backoffs, 5)), kBackoffMax);
+}
 
 inline Status SendCancelledError() {
   return {StatusCode::kCancelled, "the producer was shut down before the send completed"};
@@ -41,6 +50,11 @@ inline bool IsTransientRejection(const Status& error) {
   const StatusCode code = error.code();
   return error.persisted() == Persisted::kNo &&
          (code == StatusCode::kUnavailable || code == StatusCode::kBusy || code == StatusCode::kTimeout);
+}
+
+// Whether the broker is down or rejects all messages.
+inline bool IsOutage(const Status& error) {
+  return IsTransientRejection(error) && error.code() == StatusCode::kUnavailable;
 }
 
 // Whether the topic has fewer queues than the route says. Apache's brokers have no code for this error.
@@ -77,6 +91,17 @@ inline bool SuggestsStaleRoute(const Status& error) {
   const StatusCode code = error.code();
   return code == StatusCode::kUnavailable || code == StatusCode::kNotFound || code == StatusCode::kUnknown ||
          code == StatusCode::kTimeout || error.wire_code() == proto::ResponseCode::kSystemError;
+}
+
+inline Status BudgetError(const ProducerOptions& options) {
+  return Status(
+             StatusCode::kBusy,
+             StrCat(
+                 "the sends in flight have reached async_count_max (", options.async_count_max,
+                 ") or their topic's share of memory_bytes_max (", options.client.memory_bytes_max,
+                 "); raise the limit, reduce the send rate, or let sends wait (ProducerOptions::when_full)"))
+      .WithRetriable(true)
+      .WithPersisted(Persisted::kNo);
 }
 
 inline Status ProducerClosedError() {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/producer/send_record.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/message/message_properties.h"
@@ -9,64 +11,122 @@ namespace orbitmq::client {
 namespace {
 
 // Below the size for which allocators map fresh pages.
-constexpr size_t kChunkBytes = size_t{32} << 10;
+constexpr size_t kBlockBytesMax = size_t{32} << 10;
 constexpr size_t kChunkRecordsMax = 256;
+
+// Null if the entry contains it.
+const Bytes* SeparateBodyOf(const SendRecord& send) {
+  return send.details && !send.details->message.body.empty() ? &send.details->message.body : nullptr;
+}
 
 }  // namespace
 
-void RecordList::Append(SendRecord&& record, std::string_view entry) {
-  records.emplace_back(std::move(record)).entry_begin = entries.size();
-  entries += entry;
-}
-
-BatchEntry DecodeOwnEntry(std::string_view entry) {
+BatchEntry SendRecord::Parts() const {
+  if (entry.empty()) {
+    const OutgoingMessage& message = details->message;
+    return {message.flag, message.body.view(), message.properties, message.sys_flag};
+  }
   ByteReader reader(entry);
-  reader.Skip(3 * sizeof(int32_t));  // The size, the magic and the CRC.
   BatchEntry parts;
+  reader.Skip(sizeof(int32_t));  // The size.
+  parts.sys_flag = reader.Read<int32_t>();
+  reader.Skip(sizeof(int32_t));  // The CRC.
   parts.flag = reader.Read<int32_t>();
-  parts.body = reader.ReadBytes(reader.Read<int32_t>());
+  const auto body_bytes = reader.Read<int32_t>();
+  const Bytes* const body = SeparateBodyOf(*this);
+  parts.body = body != nullptr ? body->view() : reader.ReadBytes(body_bytes);
   parts.properties = reader.ReadBytes(reader.Read<uint16_t>());
   return parts;
 }
 
 // BuildProperties ends with the id and WAIT, and there are two separators for each property.
-std::string_view IdOf(const SendRecord& record, std::string_view entry) {
-  const size_t wait_bytes = property::kWaitStoreMsgOk.size() + WaitValueOf(record.wait_store_ok).size() + 2;
-  return entry.substr(entry.size() - wait_bytes - 1 - record.id_bytes, record.id_bytes);
+std::string_view SendRecord::Id() const {
+  if (!has_callback()) return details->message.message_id;
+  const size_t wait_bytes = property::kWaitStoreMsgOk.size() + WaitValueOf(wait_store_ok).size() + 2;
+  return entry.substr(entry.size() - wait_bytes - 1 - id_bytes, id_bytes);
+}
+
+BytesChain BatchBodyOf(const std::shared_ptr<const RecordList>& sends) {
+  BytesChain body;
+  std::string_view run;  // Adjacent entries.
+  const auto end_run = [&] {
+    if (!run.empty()) body.emplace_back(sends, std::exchange(run, {}));
+  };
+  const auto extend = [&](std::string_view piece) {
+    if (run.data() + run.size() != piece.data()) end_run();
+    run = {run.empty() ? piece.data() : run.data(), run.size() + piece.size()};
+  };
+  for (const SendRecord& send : sends->records) {
+    const Bytes* const separate = SeparateBodyOf(send);
+    extend(separate != nullptr ? send.entry.substr(0, kBatchEntryHeadBytes) : send.entry);
+    if (separate == nullptr) continue;
+    end_run();
+    body.push_back(*separate);
+    extend(send.entry.substr(kBatchEntryHeadBytes));
+  }
+  end_run();
+  return body;
+}
+
+void RecordQueue::AdaptTo(const Chunk& finished) {
+  if (finished.used <= finished.capacity / 4) block_bytes_ /= 2;
 }
 
 void RecordQueue::Pop() {
   Chunk& first = chunks_.front();
   --size_;
-  bytes_ -= first.front().entry_bytes;
-  if (++first.popped == first.list.records.size()) chunks_.pop_front();
+  bytes_ -= first.front().bytes;
+  if (++first.popped < first.records.size()) return;
+  AdaptTo(first);
+  chunks_.pop_front();
 }
 
-void RecordQueue::Push(SendRecord&& send, std::string_view entry) {
-  const RecordList* last = chunks_.empty() ? nullptr : &chunks_.back().list;
-  if (last == nullptr || last->records.size() >= kChunkRecordsMax ||
-      last->entries.size() + entry.size() > kChunkBytes) {
-    RecordList& next = chunks_.emplace_back().list;
-    // The successor of a full chunk is likely to fill as well.
-    if (last != nullptr) {
-      next.records.reserve(last->records.size());
-      next.entries.reserve(last->entries.size());
-    }
+void RecordQueue::PopInto(RecordList& list) {
+  Chunk& first = chunks_.front();
+  if (list.blocks.empty() || list.blocks.back() != first.block) list.blocks.push_back(first.block);
+  list.bytes += list.records.emplace_back(std::move(first.front())).bytes;
+  Pop();
+}
+
+char* RecordQueue::Allocate(Position before, SendRecord&& send, size_t entry_bytes) {
+  Chunk* chunk = before == chunks_.begin() ? nullptr : &*std::prev(before);
+  if (chunk == nullptr || chunk->records.size() >= kChunkRecordsMax ||
+      chunk->used + entry_bytes > chunk->capacity) {
+    if (chunk != nullptr) block_bytes_ = std::min(2 * chunk->used, kBlockBytesMax);
+    const size_t capacity = std::max(block_bytes_, entry_bytes);
+    chunk = &*chunks_.insert(before, {EntryBlock(new char[capacity]), capacity});
+    chunk->records.reserve(entry_bytes == 0 ? 1 : std::min(capacity / entry_bytes, kChunkRecordsMax));
   }
+  char* const space = chunk->block.get() + std::exchange(chunk->used, chunk->used + entry_bytes);
   ++size_;
-  bytes_ += entry.size();
-  chunks_.back().list.Append(std::move(send), entry);
+  bytes_ += send.bytes;
+  chunk->records.emplace_back(std::move(send)).entry = {space, entry_bytes};
+  return space;
 }
 
-void RecordQueue::Restore(RecordList list) {
-  RecordList merged;
-  for (SendRecord& send : list.records) {
-    for (; !empty() && front().serial < send.serial; Pop()) merged.Append(std::move(front()), front_entry());
-    merged.Append(std::move(send), list.EntryOf(send));
-  }
-  size_ += merged.records.size();
-  bytes_ += merged.entries.size();
-  chunks_.push_front({std::move(merged)});
+void RecordQueue::Push(SendRecord&& send, const BatchEntry& entry) {
+  const EntryBody body = SeparateBodyOf(send) != nullptr ? EntryBody::kOmit : EntryBody::kInclude;
+  send.bytes = static_cast<uint32_t>(BatchEntryBytes(entry));
+  const size_t entry_bytes = send.bytes - (body == EntryBody::kOmit ? entry.body.size() : 0);
+  WriteBatchEntry(entry, body, Allocate(chunks_.end(), std::move(send), entry_bytes));
+}
+
+void RecordQueue::Insert(Position before, SendRecord&& send) {
+  const std::string_view entry = send.entry;
+  std::ranges::copy(entry, Allocate(before, std::move(send), entry.size()));
+}
+
+void RecordQueue::Restore(std::vector<SendRecord>& sends) {
+  const auto later = std::ranges::find_if(
+      chunks_, [serial = sends.front().serial](Chunk& chunk) { return chunk.front().serial > serial; });
+  for (SendRecord& send : sends) Insert(later, std::move(send));
+}
+
+void RecordQueue::Splice(RecordQueue& later) {
+  later.AdaptTo(later.chunks_.back());
+  chunks_.splice(chunks_.end(), later.chunks_);
+  size_ += std::exchange(later.size_, 0);
+  bytes_ += std::exchange(later.bytes_, 0);
 }
 
 }  // namespace orbitmq::client

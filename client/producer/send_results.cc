@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/message/batch_results.h"
+#include "client/producer/send_batch.h"
 
 namespace orbitmq::client {
 namespace {
@@ -12,38 +13,62 @@ namespace {
 // Pairs a request's sends with their results.
 class ResultCursor final {
  public:
-  ResultCursor(std::shared_ptr<RecordList> sends, RequestResult ended)
-      : sends_(std::move(sends)),
-        results_(std::move(ended.result), std::move(ended.positions)),
-        pinned_(std::move(ended.pinned)) {}
+  ResultCursor(RecordList& sends, Result<SendResult> result, std::string positions)
+      : sends_(&sends), results_(std::move(result), std::move(positions)) {}
 
   RecordList& sends() const { return *sends_; }
   bool ok() const { return results_.ok(); }
-  const std::optional<MessageQueue>& pinned() const { return pinned_; }
   bool done() const { return next_ == sends_->records.size(); }
 
   // Assigns to `result`, which keeps the memory of its strings.
   SendRecord& Next(Result<SendResult>& result) {
     SendRecord& send = sends_->records[next_++];
     results_.Next(result);
-    if (result.ok()) result->message_id = IdOf(send, sends_->EntryOf(send));
+    if (result.ok()) result->message_id = send.Id();
     return send;
   }
 
  private:
-  std::shared_ptr<RecordList> sends_;
+  RecordList* sends_;
   BatchResults results_;
-  std::optional<MessageQueue> pinned_;
   size_t next_ = 0;
 };
+
+std::shared_ptr<const FailedSend> FailureOf(const SendRecord& send) {
+  const SendHistory* const history = send.history();
+  return std::make_shared<const FailedSend>(
+      FailedSend{std::string(send.Id()), history != nullptr ? history->pinned : std::nullopt});
+}
+
+std::string_view OriginalBodyOf(const SendRecord& send) {
+  return send.details && !send.details->uncompressed_body.empty() ? send.details->uncompressed_body.view()
+                                                                  : send.Parts().body;
+}
+
+// The result of a send that had a request of its own, which may be an explicit batch.
+Result<SendResult> WholeResultOf(const SendRecord& send, Result<SendResult> result) {
+  if (result.ok() && result->message_id.empty()) result->message_id = send.Id();
+  return result;
+}
+
+void Complete(SendRecord& send, Result<SendResult> result) {
+  const OutgoingMessage& message = send.details->message;
+  if (!result.ok() && message.failure != nullptr && send.history() != nullptr)
+    *message.failure = FailureOf(send);
+  // A connection may keep the request for longer.
+  const std::unique_ptr<SendDetails> details = std::move(send.details);
+  details->done(std::move(result));
+}
 
 // The callbacks of a request's sends. They share one task, and refill one outcome.
 class Callbacks final {
  public:
-  Callbacks(const SendContext& context, std::string topic, ResultCursor results)
+  Callbacks(const SendContext& context, std::string topic, std::shared_ptr<RecordList> sends,
+            ResultCursor results)
       : budget_(context.budget),
         hooks_(context.options.client.send_hooks.empty() ? SendHooks::kNone : SendHooks::kHaveRun),
         topic_(std::move(topic)),
+        sends_(std::move(sends)),
         results_(std::move(results)) {}
   // An application's executor may drop its jobs.
   ~Callbacks() { ReleaseBudget(); }
@@ -55,9 +80,9 @@ class Callbacks final {
     outcome_.messages.clear();
     SendRecord& send = results_.Next(outcome_);
     const SendCallback callback = std::move(send.callback);
-    const std::unique_ptr<RecordExtras> extras = std::move(send.extras);
-    const OrderedKeys::CallbackScope scope(extras ? std::move(extras->ticket) : nullptr);
-    if (!outcome_.ok()) HandBack(send, extras.get());
+    const OrderedKeys::CallbackScope scope(send.details ? std::move(send.details->ticket) : nullptr);
+    if (!outcome_.ok()) HandBack(send);
+    send.details.reset();
     callback(std::move(outcome_));
   }
 
@@ -73,32 +98,32 @@ class Callbacks final {
     budget->Release(sum);
   }
 
-  void HandBack(const SendRecord& send, const RecordExtras* extras) {
-    const std::string_view entry = results_.sends().EntryOf(send);
-    Message& message = outcome_.messages.emplace_back(RestoreMessage(topic_, DecodeOwnEntry(entry)));
-    if (extras != nullptr) {
-      message.idempotency_key = extras->idempotency_key;
-      message.resend_token = extras->resend_token;
+  void HandBack(const SendRecord& send) {
+    BatchEntry parts = send.Parts();
+    parts.body = OriginalBodyOf(send);
+    Message& message = outcome_.messages.emplace_back(RestoreMessage(topic_, parts));
+    if (send.details) {
+      message.idempotency_key = send.details->idempotency_key;
+      message.resend_token = send.details->resend_token;
     }
-    const FailedSend failure{std::string(IdOf(send, entry)), results_.pinned()};
-    PrepareResend(std::make_shared<const FailedSend>(failure), hooks_, outcome_);
+    PrepareResend(FailureOf(send), hooks_, outcome_);
   }
 
   std::shared_ptr<AsyncBudget> budget_;  // Null once it is released.
   const SendHooks hooks_;
   const std::string topic_;
+  const std::shared_ptr<RecordList> sends_;
   ResultCursor results_;
   SendOutcome outcome_{SendResult()};
 };
 
-bool IsObserved(const SendRecord& send) { return send.extras && !send.extras->observed.empty(); }
+bool IsObserved(const SendRecord& send) { return send.details && !send.details->observed.empty(); }
 
-void Observe(const SendContext& context, const ResultCursor& results) {
+void Observe(const SendContext& context, const std::shared_ptr<RecordList>& owner,
+             const ResultCursor& results) {
   const MonoTime now = context.Now();
   const RecordList& sends = results.sends();
-  const auto body_bytes = [&](const SendRecord& send) {
-    return DecodeOwnEntry(sends.EntryOf(send)).body.size();
-  };
+  const auto body_bytes = [](const SendRecord& send) { return OriginalBodyOf(send).size(); };
   if (context.options.client.metrics) {
     MessageMetrics metrics;
     for (const SendRecord& send : sends.records)
@@ -110,15 +135,15 @@ void Observe(const SendContext& context, const ResultCursor& results) {
     Result<SendResult> result = SendResult();
     for (ResultCursor each = results; !each.done();) {
       const SendRecord& send = each.Next(result);
-      context.observer->TraceSend(send.extras->observed.front(), body_bytes(send), result,
+      context.observer->TraceSend(send.details->observed.front(), body_bytes(send), result,
                                   now - send.admitted);
     }
   }
   if (context.options.client.send_hooks.empty()) return;
-  auto run_next = [observer = context.observer, each = results,
+  auto run_next = [observer = context.observer, owner, each = results,
                    result = Result<SendResult>(SendResult())]() mutable {
     const SendRecord& send = each.Next(result);
-    if (IsObserved(send)) observer->RunAfterHooks(std::move(send.extras->observed.front()), result);
+    if (IsObserved(send)) observer->RunAfterHooks(std::move(send.details->observed.front()), result);
   };
   context.callbacks->Post(std::move(run_next), sends.records.size());
 }
@@ -126,14 +151,40 @@ void Observe(const SendContext& context, const ResultCursor& results) {
 }  // namespace
 
 void DeliverResults(const SendContext& context, const std::string& topic, std::shared_ptr<RecordList> sends,
-                    RequestResult ended) {
+                    Result<SendResult> result, std::string positions) {
   const size_t count = sends->records.size();
   for (const SendRecord& send : sends->records) context.pending->Remove(send.serial);
-  ResultCursor results(std::move(sends), std::move(ended));
-  if (context.observer) Observe(context, results);
-  context.callbacks->Dispatch([callbacks = std::make_unique<Callbacks>(
-                                   context, topic, std::move(results))] { callbacks->CallNext(); },
-                              count);
+  SendRecord& first = sends->records.front();
+  if (!first.has_callback() && count == 1) {
+    if (const auto& wanted = first.details->message.positions) *wanted = std::move(positions);
+    return Complete(first, WholeResultOf(first, std::move(result)));
+  }
+  ResultCursor results(*sends, std::move(result), std::move(positions));
+  if (!first.has_callback()) {
+    for (Result<SendResult> own = SendResult(); !results.done();) {
+      SendRecord& send = results.Next(own);
+      Complete(send, own);
+    }
+    return;
+  }
+  if (context.observer) Observe(context, sends, results);
+  context.callbacks->Dispatch(
+      [callbacks = std::make_unique<Callbacks>(context, topic, std::move(sends), std::move(results))] {
+        callbacks->CallNext();
+      },
+      count);
+}
+
+void KeepResults(RecordList& sends, SendResult result, std::string positions) {
+  if (SendRecord& first = sends.records.front(); sends.records.size() == 1) {
+    first.Details().stored = std::make_unique<SendResult>(*WholeResultOf(first, std::move(result)));
+    return;
+  }
+  ResultCursor results(sends, std::move(result), std::move(positions));
+  for (Result<SendResult> own = SendResult(); !results.done();) {
+    SendRecord& send = results.Next(own);
+    send.Details().stored = std::make_unique<SendResult>(*own);
+  }
 }
 
 }  // namespace orbitmq::client

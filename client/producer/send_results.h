@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "client/producer/send_context.h"
@@ -10,16 +9,13 @@
 
 namespace orbitmq::client {
 
-// How the sends of a request ended.
-struct RequestResult {
-  Result<SendResult> result;
-  std::string positions{};               // See proto::SendMessageResponseHeader::orbitmq_positions.
-  std::optional<MessageQueue> pinned{};  // See FailedSend::queue.
-};
-
-// Passes each send's own result to the observer and the callback, and releases the sends' budget. The sends
-// must not be `solo`, and `topic` is as the application named it. Threads: call on the loop.
+// Passes each send's own result to its completion, or to the observer and its callback, and releases the
+// sends' budget. Either all sends have callbacks or none. `topic` is as the application named it. For
+// `positions`, see proto::SendMessageResponseHeader::orbitmq_positions. Threads: call on the loop.
 void DeliverResults(const SendContext& context, const std::string& topic, std::shared_ptr<RecordList> sends,
-                    RequestResult ended);
+                    Result<SendResult> result, std::string positions);
+
+// Sets SendDetails::stored of each send instead.
+void KeepResults(RecordList& sends, SendResult result, std::string positions);
 
 }  // namespace orbitmq::client

@@ -18,6 +18,7 @@ class SendWindow final {
   // If so, the next request may have any size.
   bool has_room() const { return bytes_ < window_bytes_; }
   size_t requests() const { return requests_; }
+  size_t bytes_max() const { return window_bytes_; }
 
   struct Slot {
     size_t bytes = 0;

@@ -109,7 +109,7 @@ Result<std::shared_ptr<PushConsumerCore>> PushConsumerCore::Start(
       new PushConsumerCore(runtime, *std::move(instance), std::move(options), *std::move(offset_file)));
   core->SetUpDelivery(std::move(listener));
   core->member_.Start(core, *std::move(subscriptions), [core] {
-    core->send_backs_.Open();
+    core->send_backs_.Open(core->runtime_);
     core->ArmTimeoutScan();
   });
   return core;

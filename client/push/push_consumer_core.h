@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "client/group/group_member.h"
-#include "client/producer/sender.h"
 #include "client/push/handovers.h"
 #include "client/push/ordered_delivery.h"
 #include "client/push/pop_mode.h"

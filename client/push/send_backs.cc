@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/message/received_rep.h"
+#include "client/producer/producer_options.h"
 #include "client/producer/send_errors.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
@@ -18,7 +19,7 @@ namespace {
 
 // Same values as the Java client.
 constexpr Duration kSendBackTimeout = std::chrono::seconds(5);
-constexpr Duration kRetryPublishTimeout = std::chrono::seconds(3);
+constexpr Millis kRetryPublishTimeout = std::chrono::seconds(3);
 constexpr Duration kLocalRetryDelay = std::chrono::seconds(5);
 
 // The 16 retries of a broadcast message take 135 s, during which it may stall its queue (queue_span_max).
@@ -43,10 +44,15 @@ void DropBroadcastMessage(GroupMember& member, ConsumerQueue& queue, ReceivedMes
   queue.Finish(offset);
 }
 
-void SendBacks::Open() {
-  SenderSettings settings;
-  settings.group = names::kClientInnerProducerGroup;
-  retry_sender_ = std::make_unique<Sender>(deps_.member.instance(), std::move(settings));
+void SendBacks::Open(std::shared_ptr<ClientRuntime> runtime) {
+  retry_sender_ = std::make_shared<Accumulator>(SendContext{
+      std::move(runtime), ResolveProducerOptions({.group = std::string(names::kClientInnerProducerGroup)})});
+  retry_sender_->Start(deps_.member.instance());
+}
+
+void SendBacks::CancelAll() {
+  // Deferred because the caller may be inside the completion of a send.
+  if (retry_sender_) deps_.member.instance().loop().Post([sends = retry_sender_] { sends->CancelAll(); });
 }
 
 void SendBacks::SendBack(const QueuePtr& queue, const ReceivedMessage& message, int32_t delay_level) {
@@ -89,7 +95,8 @@ void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage
   if (queue->dropped() || !retry_sender_ || deps_.member.phase() == MemberPhase::kClosed)
     return FinishSendBack();
   const ReceivedRep& rep = ReceivedRep::Of(message);
-  OutgoingMessage retry;
+  SendRecord send{.timeout = kRetryPublishTimeout, .blocking = true};
+  OutgoingMessage& retry = send.Details().message;
   retry.topic = RetryTopic(deps_.member.options().group);
   retry.message_id = message.message_id();
   retry.body = Bytes::Copy(rep.view.body);
@@ -108,23 +115,23 @@ void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage
   RemoveProperty(retry.properties, property::kReconsumeTime);
   RemoveProperty(retry.properties, property::kMaxReconsumeTimes);
   const int64_t offset = message.queue_offset();
-  retry_sender_->Send(std::move(retry), {}, kRetryPublishTimeout,
-                      [weak = Weak(), queue, offset, delay_level](Result<SendResult> result) {
-                        const auto self = weak.lock();
-                        if (!self) return;
-                        if (result.ok()) {
-                          queue->Finish(offset);
-                        } else if (IsThrottled(result.status())) {
-                          self->RepeatLater(queue, offset, delay_level);
-                        } else {
-                          self->log().Warn("cannot publish a message to the retry topic; retrying it locally",
-                                           {{"queue", QueueToString(queue->queue())},
-                                            {"offset", offset},
-                                            {"reason", result.status().ToString()}});
-                          self->RetryLocally(queue, offset, kLocalRetryDelay);
-                        }
-                        self->FinishSendBack();
-                      });
+  send.details->done = [weak = Weak(), queue, offset, delay_level](Result<SendResult> result) {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (result.ok()) {
+      queue->Finish(offset);
+    } else if (IsThrottled(result.status())) {
+      self->RepeatLater(queue, offset, delay_level);
+    } else {
+      self->log().Warn("cannot publish a message to the retry topic; retrying it locally",
+                       {{"queue", QueueToString(queue->queue())},
+                        {"offset", offset},
+                        {"reason", result.status().ToString()}});
+      self->RetryLocally(queue, offset, kLocalRetryDelay);
+    }
+    self->FinishSendBack();
+  };
+  retry_sender_->Add(retry.topic, std::move(send));
 }
 
 void SendBacks::RepeatLater(const QueuePtr& queue, int64_t offset, int32_t delay_level) {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "client/group/group_member.h"
-#include "client/producer/sender.h"
+#include "client/producer/accumulator.h"
 
 namespace orbitmq::client {
 
@@ -31,13 +31,13 @@ class SendBacks final {
   };
   explicit SendBacks(Dependencies deps) : deps_(std::move(deps)) {}
 
-  void Open();
+  void Open(std::shared_ptr<ClientRuntime> runtime);
   // Cancels the in-flight sends to the retry topic.
-  void CancelAll() {
-    if (retry_sender_) retry_sender_->CancelAll();
-  }
+  void CancelAll();
   bool open() const { return retry_sender_ != nullptr; }
-  void Close() { retry_sender_.reset(); }
+  void Close() {
+    if (retry_sender_) std::exchange(retry_sender_, nullptr)->Close();
+  }
 
   // Does nothing if the message is already being sent back. A broadcasting consumer retries locally.
   void SendBack(const QueuePtr& queue, const ReceivedMessage& message, int32_t delay_level);
@@ -55,7 +55,7 @@ class SendBacks final {
   ClientLog& log() { return deps_.member.log(); }
 
   Dependencies deps_;
-  std::unique_ptr<Sender> retry_sender_;
+  std::shared_ptr<Accumulator> retry_sender_;
   size_t in_flight_ = 0;
 };
 

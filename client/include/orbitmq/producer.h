@@ -131,7 +131,7 @@ struct ProducerOptions {
 
   // Maximum size of an automatic batch's bodies and properties. A full batch does not linger. At least 1 KiB;
   // `message_bytes_max` also limits it.
-  size_t batch_bytes_max = size_t{32} << 10;
+  size_t batch_bytes_max = size_t{256} << 10;
 
   // Whether sends with the same topic and SendOptions::sharding_key are stored, and their callbacks called,
   // in call order, despite throttling, retries and failovers. Sends without a sharding key are not ordered.
@@ -149,13 +149,14 @@ struct ProducerOptions {
   // send or a request. A TransactionProducer cannot be ordered.
   bool ordered = false;
 
-  // Whether messages from Producer::SendAsync() that are waiting to be sent share a request, which greatly
-  // reduces the load on client and broker. They must have the same topic, queue, timeout and
-  // Message::wait_store_ok. Messages without a key are spread evenly over the queues.
+  // Whether messages that are waiting to be sent share a request, which greatly reduces the load on client
+  // and broker. They must have the same topic, queue, timeout and Message::wait_store_ok. Messages without a
+  // key are spread evenly over the queues. The blocking sends of several threads share requests only with
+  // each other, and never wait for that.
   //
-  // A message is sent alone if it is compressed or delayed, has a priority, a lite topic or a selector, has a
-  // property that brokers act on, may already be stored (Message::resend_token), or has at least
-  // `batch_bytes_max` bytes.
+  // A message is sent alone if it has a property that brokers act on, or may already be stored
+  // (Message::resend_token). To Apache's brokers, so is a blocking send, and a message that is compressed or
+  // delayed or has a priority or a lite topic.
   //
   // Each callback receives its own result. If a broker rejects a batch, the producer splits it, so that only
   // the offending message fails.
@@ -189,7 +190,7 @@ struct SendOptions {
   // topic's queue count does not change. The mapping matches Java's `SelectMessageQueueByHash`.
   std::string sharding_key{};
 
-  // If set, selects the queue. Called once per attempt.
+  // If set, selects the queue. It is called again only if the route changes while the send waits.
   QueueSelector selector{};
 };
 

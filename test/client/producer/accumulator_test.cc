@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
+#include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "test/client/served_client_fixture.h"
 
@@ -59,6 +61,18 @@ class AccumulatorTest : public ServedClientTest {
              producer_->Send({"D", "x"}, {.sharding_key = key}, done);
            })
         .status();
+  }
+
+  // The messages of one request have the same one.
+  size_t RequestCount() const {
+    std::set<std::string> ids;
+    for (const SendOutcome& outcome : outcomes_) ids.insert(outcome.value().transaction_id);
+    return ids.size();
+  }
+  // The producer learns from the response to such a send that the broker takes mixed batches.
+  void OpenMixed(int32_t queues = 1, const std::string& attributes = {}) {
+    Open(queues, attributes);
+    ASSERT_TRUE(SendBlocking("k").ok());
   }
 
   broker::BrokerOptions broker_config_ = BrokerConfig();
@@ -256,6 +270,136 @@ TEST_F(AccumulatorTest, MissingOrThrottledTopic_FillsOnlyItsShare_AndDelaysNoOth
     EXPECT_EQ(std::ranges::count_if(outcomes_,
                                     [](const auto& sent) { return sent.ok() && sent->queue.topic == "D"; }),
               20);
+  }
+}
+
+TEST_F(AccumulatorTest, ManyMissingTopics_LeaveMemoryForAHealthyOne) {
+  broker_config_.auto_create_topic_enable = false;
+  config_.client.memory_bytes_max = size_t{1} << 20;
+  Open();
+  for (int i = 0; i < 3000; ++i, Run(Millis(2))) Post({StrCat("Missing", i % 20), std::string(1000, 'x')});
+  ASSERT_EQ(outcomes_.back().status().code(), StatusCode::kBusy);
+  outcomes_.clear();
+  PostNumbers(50, 1000);
+  Run(Millis(100));
+  EXPECT_EQ(std::ranges::count(outcomes_, true, &SendOutcome::ok), 50);
+}
+
+TEST_F(AccumulatorTest, ShardingKey_UnderAQuota_KeepsItsOrder_AndPassesAFailedSend) {
+  broker_config_.max_message_size = 64 << 10;
+  Open();
+  caller_->Call(proto::RequestCode::kUpdateQuota,
+                proto::UpdateQuotaRequestHeader{.kind = "topic", .name = "D", .send_messages = 300});
+  for (int i = 0; i < 3000; ++i, Run(Millis(1))) {
+    PostNumbers(1, 100, {.sharding_key = "k"});
+    if (i == 1000) Post({"D", std::string(100'000, 'x')}, {.sharding_key = "k"});
+  }
+  Finish();
+  EXPECT_EQ(Failures(), 1);
+  caller_->Call(proto::RequestCode::kUpdateQuota,
+                proto::UpdateQuotaRequestHeader{.kind = "topic", .name = "D", .send_messages = 0});
+  ExpectStoredInOrder();
+}
+
+TEST_F(AccumulatorTest, MixedSends_ShareARequest_AndEachIsTreatedAsASingleSend) {
+  config_.compression = BodyCompression::kZlib;
+  config_.batch_linger = Millis(10);
+  OpenMixed(2);
+  const SendOptions first_queue{.queue = MessageQueue{"D", broker_config_.broker_name, 0}};
+  const size_t before = PullAll("D").size();
+  Post({.topic = "D", .body = "timer", .deliver_after = Millis(8000)}, first_queue);
+  Post({.topic = "D", .body = "plain"}, first_queue);
+  Post({.topic = "D", .body = "priority", .priority = 1}, first_queue);
+  Post({.topic = "D", .body = std::string(10'000, 'z')}, first_queue);
+  Post({.topic = "D", .body = "level", .delay_level = 2}, first_queue);
+  Post({.topic = "D", .body = "recalled", .deliver_after = Millis(8000)}, first_queue);
+  Finish();
+  ASSERT_EQ(Failures(), 0);
+  EXPECT_EQ(RequestCount(), 1u);
+  std::string summary;
+  for (const SendOutcome& sent : outcomes_)
+    StrAppend(summary, sent->queue.queue_id, sent->recall_handle.empty() ? " " : "r ");
+  EXPECT_EQ(summary, "0r 0 1 0 0 0r ");
+  EXPECT_TRUE(
+      Await<Done>([&](auto done) { producer_->Recall("D", outcomes_[5]->recall_handle, done); }).ok());
+  auto stored = Stored();
+  ASSERT_EQ(stored.size(), before + 2);
+  for (const auto& [sent, found] :
+       {std::pair(outcomes_[1], stored[before]), std::pair(outcomes_[3], stored.back())}) {
+    EXPECT_EQ(sent->queue_offset, found.queue_offset);
+    EXPECT_EQ(DecodeOffsetMessageId(sent->offset_message_id)->log_offset.value, found.log_offset);
+    EXPECT_EQ(FindProperty(found.properties, property::kUniqueKey), sent->message_id);
+  }
+  const proto::Command compressed = Pull({.topic = "D", .offset = stored.back().queue_offset});
+  const Bytes record = compressed.JoinedBody();
+  EXPECT_NE(DecodeMessage(record.view(), BodyCheck::kTrust)->sys_flag & sys_flag::kCompressed, 0);
+  Run(Millis(12'000));
+  stored = Stored();
+  ASSERT_EQ(stored.size(), before + 4);
+  EXPECT_EQ(stored[before + 2].body + stored[before + 3].body, "leveltimer");
+}
+
+TEST_F(AccumulatorTest, MixedSends_OneIsRejected_OnlyThatIsHandedBack_AsItWasSent) {
+  config_.compression = BodyCompression::kZlib;
+  OpenMixed();
+  const Message late{.topic = "D", .body = std::string(10'000, 'z'), .deliver_after = std::chrono::years(50)};
+  Post({.topic = "D", .body = "a", .delay_level = 1});
+  Post(late);
+  Post({.topic = "D", .body = "b", .lite_topic = "no-parent"});
+  Post({.topic = "D", .body = "c", .priority = 0});
+  Finish();
+  std::map<std::string, Message> failed;
+  for (const SendOutcome& sent : outcomes_) {
+    for (const Message& message : sent.messages) failed[message.body] = message;
+  }
+  ASSERT_EQ(failed.size(), 2u);
+  EXPECT_EQ(failed[late.body].deliver_after, late.deliver_after);
+  EXPECT_EQ(failed["b"].lite_topic, "no-parent");
+  EXPECT_TRUE(failed["b"].properties.empty());
+}
+
+TEST_F(AccumulatorTest, MixedSends_Duplicates_GetTheirOriginalsResults) {
+  OpenMixed(1, "+dedup.window=300");
+  for (const std::string_view keys : {"ab", "cba"}) {
+    for (const char key : keys)
+      Post({.topic = "D",
+            .body = "x",
+            .deliver_after = Millis(key == 'a' ? 0 : 20'000),
+            .idempotency_key = {key}});
+    Finish();
+  }
+  for (const auto& [first, again] : {std::pair(0, 4), std::pair(1, 3)}) {
+    EXPECT_EQ(outcomes_[again].value().offset_message_id, outcomes_[first].value().offset_message_id);
+    EXPECT_EQ(outcomes_[again]->recall_handle, outcomes_[first]->recall_handle);
+  }
+  Run(Millis(25'000));
+  EXPECT_EQ(Stored().size(), 5u);
+}
+
+TEST_F(AccumulatorTest, LargeAndSelectedSends_ShareRequests) {
+  Open();
+  const SendOptions selected{
+      .selector = [](const auto&, const Message& message) { return message.body.size(); }};
+  PostNumbers(100, 10, selected);
+  PostNumbers(20, 5000, selected);
+  Finish();
+  EXPECT_LE(RequestCount(), 6u);
+  ExpectStoredInOrder();
+}
+
+TEST_F(AccumulatorTest, BlockingSends_AtTheSameTime_ShareARequest) {
+  OpenMixed();
+  for (int i = 0; i < 10; ++i)
+    producer_->Send({"D", StrCat(i)}, {},
+                    [this](Result<SendResult> sent) { outcomes_.emplace_back(std::move(sent)); });
+  Finish();
+  EXPECT_EQ(RequestCount(), 1u);
+  const auto stored = Stored();
+  ASSERT_EQ(outcomes_.size(), 10u);
+  for (size_t i = 0; i < outcomes_.size(); ++i) {
+    const broker::DecodedMessage& found = stored.at(static_cast<size_t>(outcomes_[i]->queue_offset));
+    EXPECT_EQ(found.body, StrCat(i));
+    EXPECT_EQ(FindProperty(found.properties, property::kUniqueKey), outcomes_[i]->message_id);
   }
 }
 

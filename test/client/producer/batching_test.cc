@@ -13,6 +13,7 @@
 #include "remoting/protocol/bodies/topics/dedup_window.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/sim_client_fixture.h"
+#include "test/common/fake_clock.h"
 
 namespace orbitmq::client {
 namespace {
@@ -147,7 +148,7 @@ TEST_F(BatchingTest, SendAsync_UnbatchableMessage_KeepsOrder) {
   delayed.delay_level = 1;
   for (const auto& sent : SendMany(2, by_key)) sends.push_back(sent);
   sends.push_back(SendAsync(delayed, by_key));
-  Run(milliseconds(10));
+  Run(milliseconds(50));
   ExpectAllOk(sends);
   EXPECT_EQ(Batches(), 2u);
   EXPECT_EQ(Singles(), 2u);
@@ -218,17 +219,17 @@ TEST_F(BatchingTest, SendAsync_QuietKeyBesideAStreamOfFullBatches_GetsItsTurn) {
   ProducerOptions options = Defaults();
   options.batch_bytes_max = 1024;
   StartBatching(options);
-  const auto send_busy_key = [&](int count) {
-    for (int i = 0; i < count; ++i) SendAsync(NewMessage(std::string(400, 'x')), {.sharding_key = "0"});
+  const auto send_stream = [&](int count) {
+    for (int i = 0; i < count; ++i) SendAsync(NewMessage(std::string(400, 'x')));
     Run(milliseconds(50));
   };
-  send_busy_key(2);
+  send_stream(8);
   a_->fake.NeverRespondTo(RequestCode::kSendBatchMessage);
-  send_busy_key(40);
+  send_stream(40);
   const auto quiet = SendMany(1, {.sharding_key = "1"});
-  send_busy_key(0);
+  send_stream(0);
   EXPECT_FALSE(quiet.front()->done());  // The broker is the bottleneck.
-  send_busy_key(10);
+  send_stream(10);
   ExpectAllOk(quiet);
 }
 
@@ -310,6 +311,43 @@ TEST_F(BatchingTest, SendAsync_DeadBrokerLeavesTheRing_WaitingKeysMoveInOrder) {
   const std::vector<std::string> stored = b_->fake.StoredBodies(kTopic);
   ASSERT_EQ(stored.size(), 1001u);
   for (size_t i = 0; i < sends.size(); ++i) ASSERT_EQ(stored[i + 1], std::to_string(i));
+}
+
+TEST_F(BatchingTest, SendAsync_MixedBatchFailsOverToApachesBroker_IsSentSingly) {
+  a_->fake.Override(RequestCode::kSendMessageV2, [](const proto::CommandView&) {
+    net::Response response;
+    proto::EncodeHeader(proto::SendMessageResponseHeader{.msg_id = "ID", .orbitmq_mixed = true},
+                        response.ext);
+    return response;
+  });
+  RejectBatches(ResponseCode::kServiceNotAvailable);
+  StartWithTwoBrokers(Defaults());
+  const Message delayed{.topic = kTopic, .body = "x", .delay_level = 3};
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(Send(delayed).ok());
+  std::vector<std::shared_ptr<Sent>> sends(40);
+  for (auto& sent : sends) sent = SendAsync(delayed);
+  Run(seconds(3));
+  ExpectAllOk(sends);
+  EXPECT_GT(Batches(), 0u);
+  EXPECT_EQ(b_->fake.RequestCount(RequestCode::kSendBatchMessage), 0u);
+}
+
+TEST_F(BatchingTest, SendAsync_ManyTopicsWaitForABroker_ShareItsProbes) {
+  StartBatching(Defaults());
+  const auto send_to_all = [this] {
+    std::vector<std::shared_ptr<Sent>> sends(200);
+    for (size_t i = 0; i < sends.size(); ++i) sends[i] = SendAsync(NewMessage("x", StrCat("T", i)));
+    return sends;
+  };
+  for (int i = 0; i < 200; ++i) ns_->fake.SetRoute(StrCat("T", i), {&a_->fake}, 1);
+  a_->fake.Override(RequestCode::kSendMessageV2,
+                    [](const proto::CommandView&) { return FakeReply(ResponseCode::kServiceNotAvailable); });
+  const auto sends = send_to_all();
+  Run(seconds(10));
+  EXPECT_LT(Singles(), 300u);
+  a_->fake.ClearOverrides();
+  Run(seconds(1));
+  ExpectAllOk(sends);
 }
 
 TEST_F(BatchingTest, SendAsync_BatchFails_ReturnsEveryBody) {
@@ -412,7 +450,7 @@ TEST_F(BatchingTest, Start_LingerNotBelowSendTimeout_IsRejected) {
 
 TEST_F(BatchingTest, SendAsync_DistinctKeys_ShareOneBatchPerQueue) {
   ns_->fake.SetRoute(kTopic, {&a_->fake}, 4);
-  StartProducer(Batching());  // The route is not cached yet, so the first message goes ahead.
+  StartProducer(Batching());
   for (size_t round = 1; round <= 2; ++round) {
     std::vector<std::shared_ptr<Sent>> sends;
     for (int i = 0; i < 100; ++i)
@@ -425,7 +463,7 @@ TEST_F(BatchingTest, SendAsync_DistinctKeys_ShareOneBatchPerQueue) {
                 QueueIndexOfKey(std::to_string(i), 4));
     }
   }
-  EXPECT_EQ(Singles(), 1u);
+  EXPECT_EQ(Singles(), 0u);
 }
 
 TEST_F(BatchingTest, SendAsync_QueueCountChanges_KeysFollowTheNewRoute) {
@@ -483,7 +521,8 @@ TEST(SendWindowTest, AnyLink_UsesItsRateWithinHalfTheTimeout) {
 }
 
 TEST(AsyncBudgetTest, Acquire_SucceedsUpToLimits) {
-  AsyncBudget budget(3, 100);
+  const FakeClock clock;
+  AsyncBudget budget(3, 100, clock);
   const auto first = budget.Acquire({.topic = "a"}, {}, 60);
   ASSERT_TRUE(first);
   EXPECT_FALSE(budget.Acquire({.topic = "a"}, {}, 39));  // Would leave next to nothing for other topics.
@@ -496,7 +535,8 @@ TEST(AsyncBudgetTest, Acquire_SucceedsUpToLimits) {
 
 // Otherwise such a message could never be sent.
 TEST(AsyncBudgetTest, Acquire_LargerThanBudget_SucceedsOnlyWhenItsDestinationIsIdle) {
-  AsyncBudget budget(3, 100);
+  const FakeClock clock;
+  AsyncBudget budget(3, 100, clock);
   ASSERT_TRUE(budget.Acquire({.topic = "busy"}, {}, 80));
   const auto large = budget.Acquire({}, {}, 1000);
   ASSERT_TRUE(large);

@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "client/producer/queue_selector.h"
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/security/quota_bodies.h"
 #include "test/client/served_client_fixture.h"
