@@ -126,6 +126,7 @@ orbitmq_module(NAME broker
     requests/send_drain.cc
     requests/send_handler.cc
     requests/send_positions.cc
+    requests/send_rejections.cc
     routing/consumer_discovery.cc
     routing/remote_consumers.cc
     routing/topic_routes.cc

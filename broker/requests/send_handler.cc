@@ -40,14 +40,6 @@ std::optional<PutRejection> Rejection(int32_t code, std::string remark) {
   return PutRejection{code, std::move(remark)};
 }
 
-PutRejection TooLongRejection(int32_t body_bytes_max) {
-  return {
-      ResponseCode::kMessageIllegal,
-      StrCat(
-          "the message is illegal, maybe msg body or properties length not matched. msg body length limit ",
-          body_bytes_max, "B, msg properties length limit 32KB.")};
-}
-
 // Some clients set WAIT=false on every message without being asked, so it counts only where no caller relies
 // on the response, or where the operator allows it. It never counts for a retry topic: a broker may have set
 // it on the original, and the consumer commits past that as soon as this send succeeds.
@@ -59,46 +51,6 @@ bool MaySkipWaiting(const proto::SendMessageRequestHeaderView& header, const pro
 }
 
 }  // namespace
-
-PutRejection RejectionOf(const Status& status, int32_t message_bytes_max) {
-  // The message was written, but a crash or an election may still lose it. Clients retry after SYSTEM_ERROR;
-  // SERVICE_NOT_AVAILABLE would imply that the message was not stored.
-  if (!status.ok() && (status.code() == StatusCode::kUnknown || status.persisted() == Persisted::kMaybe)) {
-    return {ResponseCode::kSystemError, std::string(status.text())};
-  }
-  switch (status.reason()) {
-    case Reason::kFlowControl:
-      return {ResponseCode::kSystemBusy, std::string(status.text())};
-    case Reason::kLightQueueQuota:
-      return {ResponseCode::kLmqQuotaExceeded, std::string(status.text())};
-    case Reason::kNoFileDescriptors:
-    case Reason::kNoMemory:
-      return {ResponseCode::kServiceNotAvailable, StrCat("service not available now, ", status.text())};
-    default:
-      break;
-  }
-  switch (status.code()) {
-    case StatusCode::kOk:
-      return {ResponseCode::kSuccess, {}};
-    case StatusCode::kBusy:
-      return {ResponseCode::kSystemBusy,
-              StrCat("[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a while, ", status.text())};
-    case StatusCode::kInvalidArgument:
-      return TooLongRejection(message_bytes_max);
-    case StatusCode::kResourceExhausted:
-    case StatusCode::kIoError:
-    case StatusCode::kUnavailable:
-    case StatusCode::kFailedPrecondition:
-    case StatusCode::kCancelled:
-      return {
-          ResponseCode::kServiceNotAvailable,
-          StrCat("service not available now. It may be caused by one of the following reasons: the broker's "
-                 "disk is full [",
-                 status.text(), "], messages are put to the slave, message store has been shut down, etc.")};
-    default:
-      return {ResponseCode::kSystemError, std::string(status.text())};
-  }
-}
 
 SendHandler::SendHandler(Dependencies deps)
     : deps_(deps),
@@ -483,6 +435,67 @@ void SendHandler::Append(net::ServerRequest request, store::AppendRequest append
         });
 }
 
+// Each message takes the steps of a single send.
+std::optional<PutRejection> SendHandler::EncodeMixed(const PutMessage& batch, const PendingResponse& pending,
+                                                     Holder producer, MixedBatch& mixed) const {
+  constexpr int32_t kCompression = sys_flag::kCompressed | sys_flag::kCompressionMask;
+  const BrokerOptions& options = *pending.options;
+  const auto entries = DecodeBatch(batch.body, MixedBatch::kEntriesMax);
+  if (!entries.ok()) return Rejection(ResponseCode::kMessageIllegal, std::string(entries.status().text()));
+  PutMessage message;
+  for (const BatchEntry& entry : *entries) {
+    message = batch;
+    message.flag = entry.flag;
+    message.sys_flag = (batch.sys_flag & ~kCompression) | (entry.sys_flag & kCompression);
+    message.body = entry.body;
+    message.system = ReadSystemProperties(entry.properties);
+    if (message.system.unique_key.empty() || message.system.prepared)
+      return Rejection(ResponseCode::kMessageIllegal,
+                       "a message of a mixed batch needs an id, and cannot be transactional");
+    message.properties =
+        StoredProperties(entry.properties, message.system, message.system.unique_key, options);
+    ApplyPriority(message, pending.topic->config);
+    const QueueId queue_id = message.queue_id;
+    if (auto rejection = RouteLiteTopic(message, pending.topic->config, deps_.put)) return rejection;
+    if (auto rejection = Admit(message, kSendHooks, pending, batch.topic, producer)) return rejection;
+    const auto part = mixed.Add(message, queue_id, RecordCrcOf(options));
+    if (!part.ok()) return TooLongRejection(options.max_message_size);
+    if (options.HasLightQueues()) light_queues_.FindNew(message, (*part)->new_queues);
+  }
+  for (MixedBatch::Part& part : mixed.parts()) {
+    if (auto rejection = light_queues_.Admit(part.new_queues, producer, part.append)) return rejection;
+  }
+  return std::nullopt;
+}
+
+void SendHandler::AppendMixed(net::ServerRequest request, const PutMessage& batch,
+                              const store::AppendRequest& settings, PendingResponse pending) {
+  struct Send {
+    net::ServerRequest request;
+    PendingResponse pending;
+    MixedBatch mixed{};
+  };
+  const uint64_t client = request.peer()->id();
+  const auto send = std::make_shared<Send>(std::move(request), std::move(pending));
+  if (auto rejection = EncodeMixed(batch, send->pending, send->request.holder(), send->mixed))
+    return Reject(send->request, *std::move(rejection));
+  for (MixedBatch::Part& part : send->mixed.parts()) {
+    part.append.durability = settings.durability;
+    part.append.ignore_in_sync_min = settings.ignore_in_sync_min;
+    part.append.reject_without_replicas = settings.reject_without_replicas;
+    Store(client, DeduplicatedTopicOf(send->pending), std::move(part.append),
+          [this, send, &part](store::AppendResult result, Deduplicator::Originals originals) {
+            if (result.ok()) CountStored(*result, originals, part.stored, send->pending);
+            part.receipt = std::move(result);
+            part.originals = std::move(originals);
+            if (!send->mixed.CompletePart()) return;
+            auto header = send->mixed.Response(send->pending.topic->config.topic_name, deps_.identity);
+            if (!header.ok()) return RejectAppend(send->request, header.status());
+            Reply(send->request, *std::move(header), send->pending);
+          });
+  }
+}
+
 void SendHandler::RejectAppend(net::ServerRequest& request, const Status& error) {
   if (error.code() != StatusCode::kInvalidArgument && error.reason() != Reason::kLightQueueQuota)
     deps_.stats.RecordSendFailure();
@@ -498,25 +511,25 @@ void SendHandler::RejectAppend(net::ServerRequest& request, const Status& error)
   Reject(request, RejectionOf(error, options->max_message_size));
 }
 
-void SendHandler::CountStored(const store::AppendReceipt& receipt, PendingResponse& pending) {
-  const Deduplicator::Originals& originals = pending.originals;
+void SendHandler::CountStored(const store::AppendReceipt& receipt, const Deduplicator::Originals& originals,
+                              BrokerStats::Stored stored, const PendingResponse& pending) {
   const size_t stored_records = receipt.log_offsets.size();
   const size_t records = std::max(stored_records, originals.size());
   const auto messages_per_record = static_cast<int64_t>(std::max<size_t>(pending.inner_count, 1));
   if (stored_records < records) {
     deps_.stats.RecordDuplicates(pending.topic->config.topic_name,
                                  static_cast<int64_t>(records - stored_records) * messages_per_record);
-    for (const auto& original : originals) pending.stored.bytes -= original ? original->duplicate_bytes : 0;
+    for (const auto& original : originals) stored.bytes -= original ? original->duplicate_bytes : 0;
   }
   if (stored_records > 0) {
-    pending.stored.messages = static_cast<int64_t>(stored_records) * messages_per_record;
-    deps_.stats.RecordPut(*pending.topic, pending.stored, deps_.env.clock().Monotonic() - pending.began);
+    stored.messages = static_cast<int64_t>(stored_records) * messages_per_record;
+    deps_.stats.RecordPut(*pending.topic, stored, deps_.env.clock().Monotonic() - pending.began);
   }
 }
 
 void SendHandler::ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
                               PendingResponse& pending) {
-  CountStored(receipt, pending);
+  CountStored(receipt, pending.originals, pending.stored, pending);
   const Deduplicator::Originals& originals = pending.originals;
   proto::SendMessageResponseHeader header;
   header.msg_id = OffsetIdsOf(deps_.identity.store_host, receipt.log_offsets, originals);

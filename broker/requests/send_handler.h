@@ -17,6 +17,8 @@
 #include "broker/metadata/group_table.h"
 #include "broker/metadata/topic_table.h"
 #include "broker/requests/light_queue_admission.h"
+#include "broker/requests/mixed_batch.h"
+#include "broker/requests/send_rejections.h"
 #include "broker/stats/broker_stats.h"
 #include "common/env/format_level.h"
 #include "common/limits/limit_registry.h"
@@ -70,7 +72,6 @@ class SendHandler final {
     size_t inner_count = 0;       // Number of messages in an inner batch.
     Deduplicator::Originals originals{};
   };
-  struct MixedBatch;
 
   std::optional<PutRejection> CheckSend(const Header& header, const net::ServerRequest& request,
                                         const BrokerOptions& options) const;
@@ -106,21 +107,20 @@ class SendHandler final {
     deps_.store.Append(std::move(append));
   }
   void Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending);
+  // `settings` has everything but a queue and a draft.
+  void AppendMixed(net::ServerRequest request, const PutMessage& batch, const store::AppendRequest& settings,
+                   PendingResponse pending);
+  std::optional<PutRejection> EncodeMixed(const PutMessage& batch, const PendingResponse& pending,
+                                          Holder producer, MixedBatch& mixed) const;
   void RejectAppend(net::ServerRequest& request, const Status& error);
-  void CountStored(const store::AppendReceipt& receipt, PendingResponse& pending);
+  void CountStored(const store::AppendReceipt& receipt, const Deduplicator::Originals& originals,
+                   BrokerStats::Stored stored, const PendingResponse& pending);
   static void Reply(net::ServerRequest& request, proto::SendMessageResponseHeader header,
                     PendingResponse& pending);
   void ReplyStored(net::ServerRequest& request, const store::AppendReceipt& receipt,
                    PendingResponse& pending);
   void Reject(net::ServerRequest& request, PutRejection rejection, Reason reason = Reason::kNone) const;
   QueueId RandomQueue(int32_t queues);
-
-  // In mixed_batch.cc. `settings` has everything but a queue and a draft.
-  void AppendMixed(net::ServerRequest request, const PutMessage& batch, const store::AppendRequest& settings,
-                   PendingResponse pending);
-  std::optional<PutRejection> AddEntry(MixedBatch& mixed, const PutMessage& batch,
-                                       const BatchEntry& entry) const;
-  void ReplyMixed(MixedBatch& mixed);
 
   Dependencies deps_;
   Deduplicator deduplicator_;
@@ -129,8 +129,5 @@ class SendHandler final {
   std::atomic<uint64_t> queue_seed_;
   std::string cluster_property_;  // The encoded CLUSTER property, added to every message.
 };
-
-// Maps an append status to Apache's response code and remark; code 0 for OK.
-PutRejection RejectionOf(const Status& status, int32_t message_bytes_max);
 
 }  // namespace orbitmq::broker
