@@ -40,14 +40,12 @@ orbitmq_module(NAME client
     producer/queue_query.cc
     producer/queue_selector.cc
     producer/send_batch.cc
+    producer/send_lane.cc
     producer/send_record.cc
     producer/send_results.cc
     producer/send_window.cc
-    producer/topic_requests.cc
     producer/topic_sends.cc
     producer/trace_writer.cc
-    producer/transaction_core.cc
-    producer/transaction_producer.cc
     pull/poll_buffer.cc
     pull/pull_consumer.cc
     pull/pull_consumer_core.cc
@@ -76,6 +74,8 @@ orbitmq_module(NAME client
     runtime/process_context.cc
     runtime/route_cache.cc
     runtime/version.cc
+    transaction/transaction_core.cc
+    transaction/transaction_producer.cc
   COLD_SRCS
     admin/admin_client.cc
     admin/admin_core.cc

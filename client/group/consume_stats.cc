@@ -27,8 +27,19 @@ void ConsumeStats::RecordConsumed(const std::string& topic, const Outcome& outco
   Slot& slot = SlotOf(topic, now);
   slot.ok += outcome.ok_count;
   slot.failed += outcome.failed_count;
-  slot.calls += 1;
+  slot.calls += outcome.calls;
   slot.took += outcome.took;
+}
+
+ConsumeStats::Outcome OutcomeOf(std::span<const ConsumeTask> tasks) {
+  ConsumeStats::Outcome sum{.calls = 0};
+  for (const ConsumeTask& task : tasks) {
+    if (task.outcome == ConsumeTask::Outcome::kSkipped) continue;
+    ++sum.calls;
+    sum.took += task.took;
+    for (size_t i = 0; i < task.messages.size(); ++i) ++(task.Succeeded(i) ? sum.ok_count : sum.failed_count);
+  }
+  return sum;
 }
 
 void ConsumeStats::RecordPulled(const std::string& topic, int64_t message_count, MonoTime now) {

@@ -4,8 +4,10 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
 
+#include "client/runtime/consume_batch.h"
 #include "common/base/clock.h"
 #include "remoting/protocol/bodies/groups/running_info.h"
 
@@ -18,7 +20,8 @@ class ConsumeStats final {
   struct Outcome {
     int64_t ok_count = 0;
     int64_t failed_count = 0;
-    Duration took{0};  // Duration of the listener call.
+    Duration took{0};  // Of all listener calls together.
+    int64_t calls = 1;
   };
   void RecordConsumed(const std::string& topic, const Outcome& outcome, MonoTime now);
   void RecordPulled(const std::string& topic, int64_t message_count, MonoTime now);
@@ -41,5 +44,8 @@ class ConsumeStats final {
   Slot& SlotOf(const std::string& topic, MonoTime now);
   std::map<std::string, Topic> topics_;
 };
+
+// Sums up the tasks that were not skipped.
+ConsumeStats::Outcome OutcomeOf(std::span<const ConsumeTask> tasks);
 
 }  // namespace orbitmq::client

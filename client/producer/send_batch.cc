@@ -50,6 +50,38 @@ Status SendHistory::Describe(const Status& last, const std::string& topic, MonoT
       .WithPersisted(std::max(persisted, status.persisted()));
 }
 
+Result<std::optional<MessageQueue>> PinOf(const SendRecord& send, const std::string& topic,
+                                          const TopicRoute& route) {
+  std::optional<MessageQueue> pin;
+  if (!send.details) return pin;
+  const SendHistory* const history = send.history();
+  if (history != nullptr) {
+    pin = history->pinned;
+  } else if (const auto& earlier = send.details->message.earlier_queue; earlier && !send.details->queue) {
+    pin = MessageQueue{topic, earlier->broker_name, earlier->queue_id};  // It may have had another namespace.
+  }
+  if (!pin) return pin;
+  const std::string& broker = pin->broker_name;
+  const auto group = route.brokers.find(broker);
+  const bool in_route = group != route.brokers.end();
+  const auto& ring = route.hash_ring;
+  const auto queue_count = static_cast<int32_t>(std::ranges::count(ring, broker, &MessageQueue::broker_name));
+  if (in_route && group->second.contains(kMasterId) && !route.dedup_windows.contains(broker)) {
+    // The window was removed, or one of Apache's brokers has become the master.
+    if (history != nullptr && history->persisted != Persisted::kNo && send.has_fixed_queue())
+      return Status(StatusCode::kUnknown, "cannot retry, because the topic no longer has a dedup.window");
+    pin.reset();
+  } else if (history == nullptr && !in_route && queue_count == 0) {
+    pin.reset();  // Otherwise a message could never be resent after its replica group has been removed.
+  } else if (queue_count > 0 && !send.details->queue) {
+    // The queue count may have changed. The window covers all queues of the replica group.
+    pin->queue_id %= queue_count;
+    const auto of_key = RingIndexOf({send.details->lite_topic, send.key_hash}, ring);
+    if (of_key && ring[*of_key].broker_name == broker) pin->queue_id = ring[*of_key].queue_id;
+  }
+  return pin;
+}
+
 bool SendBatch::has_fixed_queue() const { return std::ranges::any_of(records, &SendRecord::has_fixed_queue); }
 
 // Whether a new route can give the sends another queue. In a batch, that may differ from send to send.

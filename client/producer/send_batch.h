@@ -32,6 +32,10 @@ struct SendHistory {
   Status Describe(const Status& last, const std::string& topic, MonoTime now) const;
 };
 
+// The queue that may have the send already, adapted to the current route. An error if the send must end.
+Result<std::optional<MessageQueue>> PinOf(const SendRecord& send, const std::string& topic,
+                                          const TopicRoute& route);
+
 // One attempt to store one or more sends in a queue, and the rules for what follows it.
 //
 // Threads: owned by the client's loop.

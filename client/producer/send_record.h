@@ -129,6 +129,7 @@ class RecordQueue final {
 
   // The queue must not be empty. Move from front() before calling Pop, which invalidates the entry.
   SendRecord& front() { return chunks_.front().front(); }
+  const SendRecord& front() const { return chunks_.front().records[chunks_.front().popped]; }
   const SendRecord& back() const { return chunks_.back().records.back(); }
   void Pop();
   // Pops the first send without copying its entry.

@@ -6,6 +6,8 @@
 
 #include "client/message/batch_results.h"
 #include "client/producer/send_batch.h"
+#include "common/base/injected_bug.h"
+#include "common/base/strings.h"
 
 namespace orbitmq::client {
 namespace {
@@ -185,6 +187,50 @@ void KeepResults(RecordList& sends, SendResult result, std::string positions) {
     SendRecord& send = results.Next(own);
     send.Details().stored = std::make_unique<SendResult>(*own);
   }
+}
+
+void FailedSends::Block(const SendRecord& send, const Status& cause, OrderedKeys::When when) {
+  if (BugInjected(Bug::kOvertakeFailedSend) || !context_.keys->Block(*send.key, cause, when)) return;
+  has_blocked_a_key_ = true;
+  if (cause.code() == StatusCode::kCancelled) return;
+  context_.log->Warn("a failed send has blocked its key until Producer::ResumeKey",
+                     {{"topic", topic_},
+                      {"key", Printable(send.key->sharding_key)},
+                      {"reason", StatusCodeName(cause.code())},
+                      {"detail", cause.text()}});
+}
+
+void FailedSends::Add(RecordQueue& from, const Status& cause) {
+  SendRecord& send = from.front();
+  const SendHistory* const history = send.history();
+  const bool joins = !sends_.records.empty() && send.has_callback() &&
+                     sends_.records.back().history() == history && cause.code() == cause_.code() &&
+                     cause.text() == cause_.text();
+  if (!joins) {
+    Deliver();
+    cause_ = cause;
+    error_ = history != nullptr
+                 ? history->Describe(cause, context_.name_space.Qualify(topic_), context_.Now())
+                 : cause;
+  }
+  if (OrderedKey* const key = send.key) {
+    const bool harmless = !send.has_callback() && error_.persisted() == Persisted::kNo;
+    Block(send, error_, harmless ? send.details->blocks_key : OrderedKeys::When::kAlways);
+    key->released = ++key->completed;
+    if (send.has_callback()) send.Details().ticket = context_.keys->TicketOf(*key);
+    context_.keys->Leave(*key);  // Before the completion, so that the application can resume the key.
+  }
+  const bool alone = !send.has_callback() || (send.details && send.details->stored);
+  from.PopInto(sends_);
+  if (alone) Deliver();
+}
+
+void FailedSends::Deliver() {
+  if (sends_.records.empty()) return;
+  const auto sends = std::make_shared<RecordList>(std::exchange(sends_, {}));
+  const SendDetails* const details = sends->records.front().details.get();
+  DeliverResults(context_, topic_, sends,
+                 details != nullptr && details->stored ? Result<SendResult>(*details->stored) : error_, {});
 }
 
 }  // namespace orbitmq::client

@@ -11,7 +11,6 @@
 #include "client/producer/send_errors.h"
 #include "client/producer/send_results.h"
 #include "client/runtime/user_code.h"
-#include "common/base/injected_bug.h"
 #include "common/base/strings.h"
 
 namespace orbitmq::client {
@@ -27,6 +26,23 @@ constexpr Duration kSlowRoutePoll = std::chrono::seconds(1);
 constexpr int kQuickPolls = 50;
 // Fewer bytes are copied into their lane, because their memory may be mostly unused.
 constexpr size_t kSplicedBytesMin = size_t{4} << 10;
+constexpr size_t kRequestOverheadBytes = 256;
+
+// Undoes the release of the request's sends.
+void Recall(SendRequest& request, const std::shared_ptr<const SendHistory>& history) {
+  for (SendRecord& send : request.records) {
+    if (history || send.details) send.Details().history = history;
+    if (send.key == nullptr) continue;
+    send.key->released = send.key->completed;
+    send.key->request = nullptr;
+  }
+}
+
+// Whether a rejection may be due to one message of a batch, to its size, or to the route that formed it.
+bool ShouldSplit(const Status& error) {
+  return error.wire_code() >= 0 && error.code() != StatusCode::kPermissionDenied &&
+         (!error.retriable() || IsUnknownQueue(error) || IsUnknownTopic(error));
+}
 
 Result<size_t> CallSelector(const Selection& selection, const std::vector<MessageQueue>& queues) {
   size_t index = 0;
@@ -41,7 +57,10 @@ TopicSends::TopicSends(SendContext& context, std::string name)
     : context_(context),
       name_(std::move(name)),
       application_name_(context.name_space.Strip(name_)),
-      name_error_(CheckMessageTopic(application_name_)) {
+      name_error_(CheckMessageTopic(application_name_)),
+      failed_(context, application_name_),
+      former_(context.options) {
+  any_queue_.spreads = context.options.batch_linger == Millis(0);
   if (context.brokers == nullptr) return;
   context.brokers->AddTopic(name_);
   rotation_ = context.brokers->NewRotation();
@@ -62,7 +81,7 @@ void TopicSends::Add(RecordQueue& sends) {
             (send.sharing == Sharing::kNone && context_.options.batch_linger > Millis(0));
     if (!send.details || !send.details->over_budget) return;
     // Hands back the key's whole backlog.
-    Block(send, send.details->error, OrderedKeys::When::kAlways);
+    failed_.Block(send, send.details->error, OrderedKeys::When::kAlways);
     if (const SendRequest* request = send.key->request)
       Abort(RequestPtr(requests_.at(request->first().serial)), send.details->error);
   });
@@ -72,7 +91,7 @@ void TopicSends::Add(RecordQueue& sends) {
   if (plain && any_queue_.sends.size() > waiting && sends.bytes() >= kSplicedBytesMin)
     any_queue_.sends.Splice(sends);
   while (!sends.empty()) Place(sends, now);
-  DeliverFailed();
+  failed_.Deliver();
   return flush ? Flush() : Pump();
 }
 
@@ -82,44 +101,13 @@ SendLane& TopicSends::LaneOf(const MessageQueue& queue) {
   return queue_lanes_.emplace(queue, SendLane{&links_[queue.broker_name], queue}).first->second;
 }
 
-Result<std::optional<MessageQueue>> TopicSends::PinOf(const SendRecord& send) const {
-  std::optional<MessageQueue> pin;
-  if (!send.details) return pin;
-  const SendHistory* const history = send.history();
-  if (history != nullptr) {
-    pin = history->pinned;
-  } else if (const auto& earlier = send.details->message.earlier_queue; earlier && !send.details->queue) {
-    pin = MessageQueue{name_, earlier->broker_name, earlier->queue_id};  // It may have had another namespace.
-  }
-  if (!pin) return pin;
-  const std::string& broker = pin->broker_name;
-  const auto group = route_->brokers.find(broker);
-  const bool in_route = group != route_->brokers.end();
-  const auto& ring = route_->hash_ring;
-  const auto queue_count = static_cast<int32_t>(std::ranges::count(ring, broker, &MessageQueue::broker_name));
-  if (in_route && group->second.contains(kMasterId) && !route_->dedup_windows.contains(broker)) {
-    // The window was removed, or one of Apache's brokers has become the master.
-    if (history != nullptr && history->persisted != Persisted::kNo && send.has_fixed_queue())
-      return Status(StatusCode::kUnknown, "cannot retry, because the topic no longer has a dedup.window");
-    pin.reset();
-  } else if (history == nullptr && !in_route && queue_count == 0) {
-    pin.reset();  // Otherwise a message could never be resent after its replica group has been removed.
-  } else if (queue_count > 0 && !send.details->queue) {
-    // The queue count may have changed. The window covers all queues of the replica group.
-    pin->queue_id %= queue_count;
-    const auto of_key = RingIndexOf({send.details->lite_topic, send.key_hash}, ring);
-    if (of_key && ring[*of_key].broker_name == broker) pin->queue_id = ring[*of_key].queue_id;
-  }
-  return pin;
-}
-
 Result<SendLane*> TopicSends::LaneOf(const SendRecord& send) {
   if (!route_) return &unrouted_;
   const auto& ring = route_->hash_ring;
   QueueKeys keys{.key_hash = send.key_hash};
   std::optional<size_t> index;
   if (const SendDetails* const details = send.details.get()) {
-    const auto pin = PinOf(send);
+    const auto pin = PinOf(send, name_, *route_);
     if (!pin.ok()) return pin.status();
     if (*pin) return &LaneOf(**pin);
     if (details->queue && details->queue->topic == name_) return &LaneOf(*details->queue);
@@ -166,8 +154,8 @@ void TopicSends::Place(RecordQueue& from, MonoTime now) {
   // An ordered send waits for its turn to fail.
   SendLane& lane = chosen.ok() ? **chosen : unrouted_;
   if (!chosen.ok()) send.details->error = chosen.status();
-  if (const Status error = ErrorOf(send, lane, now); !error.ok()) return Fail(from, error);
-  if (!MoveCharge(send, lane)) return Fail(from, BudgetError(context_.options));
+  if (const Status error = ErrorOf(send, lane, now); !error.ok()) return failed_.Add(from, error);
+  if (!MoveCharge(send, lane)) return failed_.Add(from, BudgetError(context_.options));
   // An ordered send that is overdue waits for its turn, in which the timeout starts again.
   const MonoTime deadline = DeadlineOf(send, lane);
   sweep_at_ = std::min(sweep_at_, deadline > now ? deadline : now + send.timeout);
@@ -176,12 +164,6 @@ void TopicSends::Place(RecordQueue& from, MonoTime now) {
   lane.sends.Push(std::move(send));
   from.Pop();
   Activate(lane);
-}
-
-MonoTime TopicSends::DeadlineOf(const SendRecord& send, const SendLane& lane) {
-  if (const SendHistory* history = send.history()) return history->deadline;
-  if (send.blocking && send.key == nullptr) return send.admitted + send.timeout;
-  return std::max(send.admitted, lane.link->progress_at) + send.timeout;
 }
 
 Status TopicSends::ErrorOf(const SendRecord& send, const SendLane& lane, MonoTime now) const {
@@ -254,7 +236,7 @@ void TopicSends::Sweep() {
     Place(sends, now);
     if (!sends.empty()) fronts.emplace(sends.front().serial, &sends);
   }
-  DeliverFailed();
+  failed_.Deliver();
 }
 
 void TopicSends::Flush() {
@@ -303,19 +285,19 @@ void TopicSends::UpdateRoute() {
 }
 
 void TopicSends::AwaitRoute(MonoTime now) {
-  awaits_route_ = true;
-  if (looking_up_) return;
-  if (now < poll_at_) return WakeAt(poll_at_);
-  const bool stale = polls_ > 0 || context_.brokers->routes().Find(name_);
-  poll_at_ =
-      now + (++polls_ <= kQuickPolls && context_.brokers->AllowsQuickPoll(now) ? kRoutePoll : kSlowRoutePoll);
-  looking_up_ = true;
+  poll_.needed = true;
+  if (poll_.running) return;
+  if (now < poll_.at) return WakeAt(poll_.at);
+  const bool stale = poll_.count > 0 || context_.brokers->routes().Find(name_);
+  poll_.at = now + (++poll_.count <= kQuickPolls && context_.brokers->AllowsQuickPoll(now) ? kRoutePoll
+                                                                                           : kSlowRoutePoll);
+  poll_.running = true;
   context_.brokers->LookUp(name_, stale,
                            lifetime_.Guard([this](const Result<RoutePtr>& route) { OnLookup(route); }));
 }
 
 void TopicSends::OnLookup(const Result<RoutePtr>& route) {
-  looking_up_ = false;
+  poll_.running = false;
   PumpSoon();
   bool is_final = false;
   if (route.ok()) {
@@ -338,7 +320,7 @@ void TopicSends::OnLookup(const Result<RoutePtr>& route) {
         cached ? !cached->masterless && !lookup_error_.retriable() : absent || !lookup_error_.retriable();
   }
   unroutable_before_ = is_final ? context_.pending->next_serial() : 0;
-  if (is_final) poll_at_ = {};
+  if (is_final) poll_.at = {};
 }
 
 // The thread runs its tasks in FIFO order, so the sends keep theirs.
@@ -379,7 +361,7 @@ void TopicSends::Pump() {
   if (!context_.cancelled) UpdateRoute();
   const MonoTime now = context_.Now();
   if (!strays_.empty() || now >= std::max(sweep_at_, sweep_not_before_)) Sweep();
-  awaits_route_ = false;
+  poll_.needed = false;
   // Each pass lets every lane send once, oldest first, so that lanes share the window of their link.
   for (bool changed = true; changed;) {
     std::erase_if(active_, [](SendLane* lane) { return !(lane->active = !lane->sends.empty()); });
@@ -389,55 +371,182 @@ void TopicSends::Pump() {
     for (size_t i = 0; i < active_.size(); ++i) changed |= Release(*active_[i], now);
   }
   RunSelectors();
-  if (!awaits_route_) {
-    polls_ = 0;
-    poll_at_ = {};
+  if (!poll_.needed) {
+    poll_.count = 0;
+    poll_.at = {};
   }
+  if (failed_.TakeBlocked())
+    sweep_at_ = now;  // The key's other sends need not wait for the front of their lane.
   if (active_.empty()) sweep_at_ = kNever;
   WakeAt(std::max(sweep_at_, sweep_not_before_));
 }
 
-void TopicSends::Block(const SendRecord& send, const Status& cause, OrderedKeys::When when) {
-  if (BugInjected(Bug::kOvertakeFailedSend) || !context_.keys->Block(*send.key, cause, when)) return;
-  sweep_at_ = context_.Now();  // The key's other sends need not wait for the front of their lane.
-  if (cause.code() == StatusCode::kCancelled) return;
-  context_.log->Warn("a failed send has blocked its key until Producer::ResumeKey",
-                     {{"topic", application_name_},
-                      {"key", Printable(send.key->sharding_key)},
-                      {"reason", StatusCodeName(cause.code())},
-                      {"detail", cause.text()}});
+const MessageQueue* TopicSends::ChooseQueue(SendLane& lane, QueueRotation& rotation, MonoTime now) {
+  const RouteCache& routes = context_.brokers->routes();
+  const SendRecord& first = lane.sends.front();
+  // A one-way send cannot tell whether a broker has recovered.
+  const bool oneway = first.details && first.details->message.oneway;
+  const BrokerHealth& health = context_.brokers->health();
+  const auto queues =
+      lane.queue ? std::span<const MessageQueue>(&*lane.queue, 1) : std::span(route_->publish_queues);
+  if (!lane.queue) {
+    const std::string_view last =
+        first.history() != nullptr ? first.history()->last_broker : std::string_view();
+    if (const auto index = rotation.Next(route_->publish_queues, {last, &health, now, &routes}))
+      return &queues[*index];
+  }
+  bool has_master = false;
+  for (const MessageQueue& queue : queues) {
+    if (!routes.HasMaster(queue.broker_name)) continue;
+    has_master = true;
+    const auto next_probe = health.OutageOf(queue.broker_name, now);
+    if (!next_probe || oneway) return &queue;
+    WakeAt(*next_probe);
+  }
+  if (!has_master) AwaitRoute(now);
+  return nullptr;
 }
 
-void TopicSends::Fail(RecordQueue& from, const Status& cause) {
-  SendRecord& send = from.front();
-  const SendHistory* const history = send.history();
-  const bool joins = !failed_.records.empty() && send.has_callback() &&
-                     failed_.records.back().history() == history && cause.code() == failed_cause_.code() &&
-                     cause.text() == failed_cause_.text();
-  if (!joins) {
-    DeliverFailed();
-    failed_cause_ = cause;
-    failed_error_ = history != nullptr ? history->Describe(cause, name_, context_.Now()) : cause;
+bool TopicSends::Release(SendLane& lane, MonoTime now) {
+  RecordQueue& sends = lane.sends;
+  const size_t waiting = sends.size();
+  for (Status error; !sends.empty() && !(error = ErrorOf(sends.front(), lane, now)).ok();)
+    failed_.Add(sends, error);
+  const bool selects = &lane == &unselected_ || &lane == &unselected_blocking_;
+  while (selects && !sends.empty() && sends.front().details->selection->index) Place(sends, now);
+  failed_.Deliver();
+  const bool changed = sends.size() < waiting;
+  if (sends.empty() || selects) return changed;
+  if (&lane == &unrouted_) {
+    if (!route_) AwaitRoute(now);
+    return changed;
   }
-  if (OrderedKey* const key = send.key) {
-    const bool harmless = !send.has_callback() && failed_error_.persisted() == Persisted::kNo;
-    Block(send, failed_error_, harmless ? send.details->blocks_key : OrderedKeys::When::kAlways);
-    key->released = ++key->completed;
-    if (send.has_callback()) send.Details().ticket = context_.keys->TicketOf(*key);
-    context_.keys->Leave(*key);  // Before the completion, so that the application can resume the key.
+  const SendRecord& first = sends.front();
+  if (!MayRelease(first, lane, nullptr)) return changed;
+  if (const SendHistory* history = first.history(); history != nullptr && now < history->not_before) {
+    WakeAt(history->not_before);
+    return changed;
   }
-  const bool alone = !send.has_callback() || (send.details && send.details->stored);
-  from.PopInto(failed_);
-  if (alone) DeliverFailed();
+  QueueRotation rotation = *rotation_;
+  const MessageQueue* const queue = ChooseQueue(lane, rotation, now);
+  if (queue == nullptr) return changed;
+  SendLink& link = lane.queue ? *lane.link : links_[queue->broker_name];
+  const BatchFormer::Path path{link, route_->publish_queues.size(),
+                               context_.brokers->TakesMixedBatches(queue->broker_name)};
+  if (const MonoTime ready_at = former_.ReadyAt(lane, path, now); now < ready_at) {
+    WakeAt(ready_at);
+    // Another broker may take over when this one has been silent for long enough.
+    if (!lane.queue) WakeAt(context_.brokers->health().SilentAt(queue->broker_name, now));
+    return changed;
+  }
+  rotation_ = rotation;
+  const auto request = std::make_shared<SendRequest>();
+  request->lane = &lane;
+  request->link = &link;
+  request->queue = *queue;
+  request->route = route_;
+  request->began = now;
+  const MonoTime deadline = DeadlineOf(first, lane);
+  request->history =
+      first.history() != nullptr ? *first.history() : SendHistory{deadline - first.timeout, deadline};
+  if (const auto pin = PinOf(first, name_, *route_); pin.ok()) request->history.pinned = *pin;
+  link.last_serial = first.serial;
+  rotation_->Advance(
+      former_.Fill(*request, path, [&](const SendRecord& send) { return ErrorOf(send, lane, now).ok(); }));
+  request->slot = link.window.Open(kRequestOverheadBytes + request->bytes);
+  requests_.emplace(request->first().serial, request);
+  context_.brokers->Send(request, lifetime_.Guard([this, request](Result<net::SendReply> reply) {
+    OnReply(request, std::move(reply));
+  }));
+  return true;
 }
 
-void TopicSends::DeliverFailed() {
-  if (failed_.records.empty()) return;
-  const auto sends = std::make_shared<RecordList>(std::exchange(failed_, {}));
-  const SendDetails* const details = sends->records.front().details.get();
-  DeliverResults(context_, application_name_, sends,
-                 details != nullptr && details->stored ? Result<SendResult>(*details->stored) : failed_error_,
-                 {});
+bool TopicSends::End(SendRequest& request, const Status& outcome) {
+  if (request.records.empty() || requests_.erase(request.first().serial) == 0) return false;
+  const MonoTime now = context_.Now();
+  request.link->window.Close(request.slot, {outcome.ok(), now - request.began,
+                                            request.FailoverTime(context_.options), !request.oneway()});
+  request.lane->keys_in_flight &= ~request.keys;
+  const bool throttled = IsThrottled(outcome) && context_.options.when_full == WhenFull::kWait;
+  for (SendLink* link : {request.link, &topic_link_}) {
+    link->error = outcome;
+    if (outcome.ok() || throttled) link->progress_at = now;
+  }
+  return true;
+}
+
+void TopicSends::OnReply(const RequestPtr& request, Result<net::SendReply> reply) {
+  const bool not_ok = reply.ok() && reply->code != proto::ResponseCode::kSuccess;
+  if (not_ok && !request->records.empty() && request->first().key != nullptr) {
+    // If a failover lost this message, the next one of its key would be stored in its place.
+    reply = Status(StatusCode::kUnknown,
+                   "the master stored the message, but could not flush or replicate it in time")
+                .WithRetriable(true)
+                .WithPersisted(Persisted::kMaybe);
+  }
+  if (!End(*request, reply.status())) return;
+  if (reply.ok()) {
+    SendResult result = request->ResultOf(*reply, context_.name_space);
+    std::string positions = std::move(reply->header.orbitmq_positions);
+    if (!not_ok || !request->RecordNotOk(context_))
+      return Succeed(request, std::move(result), std::move(positions));
+    KeepResults(*request, std::move(result), std::move(positions));
+    return Return(*request, std::make_shared<const SendHistory>(std::move(request->history)));
+  }
+  const Status& error = reply.status();
+  if (request->RecordFailure(error, context_))
+    return Return(*request, std::make_shared<const SendHistory>(std::move(request->history)));
+  const bool stored = request->first().details && request->first().details->stored;
+  if (request->records.size() > 1 && request->history.persisted == Persisted::kNo && !stored &&
+      ShouldSplit(error)) {
+    request->lane->bytes_max = request->bytes / 2;
+    return Return(*request, nullptr);
+  }
+  // The broker uses the same code for other invalid messages, so match on the text.
+  if (error.text().find("body length limit") == std::string::npos) return FailAll(*request, error);
+  FailAll(*request, error.Annotate(StrCat("the body has ", request->first().Parts().body.size(),
+                                          " bytes, which exceeds the broker's maxMessageSize")));
+}
+
+void TopicSends::Succeed(const RequestPtr& request, SendResult result, std::string positions) {
+  SendLane& lane = *request->lane;
+  if (lane.bytes_max < context_.options.batch_bytes_max) lane.bytes_max += lane.bytes_max / 16 + 1;
+  for (const SendRecord& send : request->records) {
+    OrderedKey* const key = send.key;
+    if (key == nullptr || key->request == nullptr || send.turn + 1 != key->released) continue;
+    key->request = nullptr;
+    const uint64_t count = key->released - std::exchange(key->completed, key->released);
+    context_.keys->Leave(*key, count);
+  }
+  PumpSoon();
+  DeliverResults(context_, application_name_, request, std::move(result), std::move(positions));
+}
+
+void TopicSends::Abort(const RequestPtr& request, const Status& error) {
+  End(*request, error);
+  request->RecordPersisted(Persisted::kMaybe);
+  FailAll(*request, error);
+}
+
+void TopicSends::Return(SendRequest& request, const std::shared_ptr<const SendHistory>& history) {
+  Recall(request, history);
+  SendLane& lane = history && history->pinned ? LaneOf(*history->pinned) : *request.lane;
+  lane.flush_before = std::max(lane.flush_before, request.records.back().serial + 1);
+  sweep_at_ = std::min(sweep_at_, DeadlineOf(request.first(), lane));
+  (request.route == route_ ? lane.sends : strays_).Restore(request.records);
+  request.records.clear();
+  Activate(lane);
+  PumpSoon();
+}
+
+void TopicSends::FailAll(SendRequest& request, const Status& error) {
+  Recall(request, std::make_shared<const SendHistory>(std::move(request.history)));
+  RecordQueue failed;
+  failed.Restore(request.records);
+  request.records.clear();
+  while (!failed.empty()) failed_.Add(failed, error);
+  failed_.Deliver();
+  PumpSoon();
 }
 
 }  // namespace orbitmq::client

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <bitset>
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -10,42 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "client/producer/queue_selector.h"
-#include "client/producer/send_batch.h"
-#include "client/producer/send_window.h"
+#include "client/producer/send_lane.h"
+#include "client/producer/send_results.h"
 #include "common/env/lifetime.h"
 
 namespace orbitmq::client {
-
-// The path of one topic's requests to one broker.
-struct SendLink {
-  SendWindow window;
-  MonoTime progress_at{};    // The timeouts of the sends that wait for this link start no earlier.
-  Status error;              // Why the last request has failed. OK after a success.
-  uint64_t last_serial = 0;  // Of the first send in the latest request.
-};
-
-// A bit for each sharding key. Keys that share one only wait for each other needlessly.
-using KeySet = std::bitset<512>;
-
-// The waiting sends that have the same destination.
-struct SendLane {
-  SendLink* link = nullptr;
-  std::optional<MessageQueue> queue{};
-  RecordQueue sends{};
-  KeySet keys_in_flight{};
-  bool active = false;          // Whether it is in TopicSends::active_.
-  uint64_t flush_before = 0;    // Sends below this serial do not wait for a fuller batch.
-  size_t bytes_max = SIZE_MAX;  // Lowered when a broker rejects a batch.
-};
-
-// A batch on the wire, and what it occupies.
-struct SendRequest : SendBatch {
-  SendLane* lane = nullptr;
-  SendLink* link = nullptr;
-  SendWindow::Slot slot;
-  KeySet keys;
-};
 
 // Holds the sends of one topic whenever they are not on the wire, and completes them (decision 0183).
 //
@@ -77,15 +44,12 @@ class TopicSends final {
  private:
   using RequestPtr = std::shared_ptr<SendRequest>;
 
-  // --- topic_sends.cc: where a send waits, and for how long
+  // --- Where a send waits, and for how long
   // Moves the first send of `from` to its lane, or fails it.
   void Place(RecordQueue& from, MonoTime now);
   Result<SendLane*> LaneOf(const SendRecord& send);
   SendLane& LaneOf(const MessageQueue& queue);
-  // The queue that may have the send already, adapted to the current route. An error if the send must end.
-  Result<std::optional<MessageQueue>> PinOf(const SendRecord& send) const;
   void Activate(SendLane& lane);
-  static MonoTime DeadlineOf(const SendRecord& send, const SendLane& lane);
   // Returns the error with which a waiting send must fail now, if any.
   Status ErrorOf(const SendRecord& send, const SendLane& lane, MonoTime now) const;
   Status ExpiredError(const SendRecord& send, const SendLane& lane) const;
@@ -102,21 +66,12 @@ class TopicSends final {
   bool MoveCharge(SendRecord& send, const SendLane& lane) const;
   void Pump();
   void WakeAt(MonoTime when);
-  // Pops the first send of `from`. DeliverFailed must follow.
-  void Fail(RecordQueue& from, const Status& cause);
-  void DeliverFailed();
-  void Block(const SendRecord& send, const Status& cause, OrderedKeys::When when);
 
-  // --- topic_requests.cc: how sends leave, and come back
+  // --- How sends leave, and come back
   // Starts the lane's next request if it is ready. Returns whether the lane has changed.
   bool Release(SendLane& lane, MonoTime now);
   // Returns null, and arranges to be pumped again, if no queue is usable now.
   const MessageQueue* ChooseQueue(SendLane& lane, QueueRotation& rotation, MonoTime now);
-  bool IsBatchReady(SendLane& lane, const SendLink& link, MonoTime now);
-  size_t BatchBytesMax(const SendLane& lane, const SendLink& link) const;
-  // The number of sends that the lane's next request may have.
-  size_t TakeBatchCount(SendLane& lane, const SendLink& link);
-  void Fill(SendRequest& request, bool mixes, MonoTime now);
   void OnReply(const RequestPtr& request, Result<net::SendReply> reply);
   // Returns false if the request has ended already.
   bool End(SendRequest& request, const Status& outcome);
@@ -135,10 +90,12 @@ class TopicSends final {
   uint64_t route_version_ = 0;
   Status lookup_error_;
   uint64_t unroutable_before_ = 0;  // Sends below this serial fail with lookup_error_ instead of waiting.
-  bool looking_up_ = false;
-  bool awaits_route_ = false;  // In the current Pump.
-  int polls_ = 0;
-  MonoTime poll_at_{};
+  struct {
+    bool running = false;
+    bool needed = false;  // In the current Pump.
+    int count = 0;
+    MonoTime at{};
+  } poll_;  // Of the route.
 
   std::map<std::string, SendLink> links_;  // Keyed by broker name.
   SendLink topic_link_;                    // For the sends that have no broker yet.
@@ -155,15 +112,9 @@ class TopicSends final {
   std::vector<std::shared_ptr<Selection>> to_select_;
   std::map<uint64_t, RequestPtr> requests_;  // Keyed by their first serial.
 
+  FailedSends failed_;
+  BatchFormer former_;
   std::optional<QueueRotation> rotation_;
-  // any_queue_ sends in rounds, which divide its backlog evenly among the queues.
-  size_t round_sends_ = 0;
-  size_t round_requests_ = 0;
-  size_t round_remainder_ = 0;
-
-  RecordList failed_;  // Neighbours with the same error and history, which are delivered together.
-  Status failed_cause_;
-  Status failed_error_;  // The cause with the history.
 
   MonoTime sweep_at_ = kNever;
   MonoTime sweep_not_before_{};

@@ -211,24 +211,21 @@ void PopMode::Submit(std::vector<ReceivedMessage>& messages) {
   ArmTick();
 }
 
-void PopMode::OnTaskDone(const ConsumeTask& task) {
+void PopMode::OnTasksDone(std::span<const ConsumeTask> tasks) {
   if (member_.phase() == MemberPhase::kClosed) return;
-  const auto found = in_flight_batches_.find(task.source->queue_serial);
+  const auto found = in_flight_batches_.find(tasks.front().source->queue_serial);
   InFlightBatch& in_flight = found->second;
   const MonoTime now = member_.instance().Now();
-  const auto first =
-      static_cast<size_t>(task.messages.data() - in_flight.batch->tasks().front().messages.data());
-  int64_t done = 0;
-  for (size_t i = 0; i < task.messages.size(); ++i) {
-    Lease& lease = in_flight.leases[first + i];
+  const ReceivedMessage* const begin = in_flight.batch->tasks().front().messages.data();
+  for (const ReceivedMessage* message = tasks.front().messages.data();
+       message <= &tasks.back().messages.back(); ++message) {
+    Lease& lease = in_flight.leases[static_cast<size_t>(message - begin)];
     lease.task_done = true;
-    if (task.Succeeded(i)) ++done;
     if (!lease.renewing) AckOrNack(in_flight, lease, now);
   }
-  if (task.outcome != ConsumeTask::Outcome::kSkipped) {
-    finished_this_tick_ += task.messages.size();
-    member_.stats().RecordConsumed(in_flight.from.topic, {done, std::ssize(task.messages) - done, task.took},
-                                   now);
+  if (const ConsumeStats::Outcome outcome = OutcomeOf(tasks); outcome.calls > 0) {
+    finished_this_tick_ += static_cast<size_t>(outcome.ok_count + outcome.failed_count);
+    member_.stats().RecordConsumed(in_flight.from.topic, outcome, now);
   }
   if (in_flight.message_count == 0) in_flight_batches_.erase(found);
   ScheduleReceive();

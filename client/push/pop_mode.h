@@ -38,7 +38,7 @@ class PopMode final {
   // Implements GroupConsumer::ComputeAssignment. The assignment of a popped topic is empty.
   void ComputeAssignment(const std::string& topic, Completion<QueueAssignment> done);
   // Must be called for each task of a submitted batch.
-  void OnTaskDone(const ConsumeTask& task);
+  void OnTasksDone(std::span<const ConsumeTask> tasks);
   // Must be called when the member is suspended, resumed or stopped, or loses a subscription.
   void OnMemberChanged();
   // Runs `then` when the brokers have responded to all acks and nacks, or after 2 s.

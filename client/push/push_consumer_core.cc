@@ -141,8 +141,8 @@ void PushConsumerCore::SetUpDelivery(MessageListener listener) {
                         {"reason", error.text()}});
     }
   };
-  pool.on_done = [weak = weak_from_this()](const ConsumeTaskPtr& task) {
-    if (const auto self = weak.lock()) self->OnTaskDone(task);
+  pool.on_done = [weak = weak_from_this()](std::span<const ConsumeTask> tasks) {
+    if (const auto self = weak.lock()) self->OnTasksDone(tasks);
   };
   pool_ = std::make_unique<ConsumePool>(runtime_->env(), runtime_->loop(), std::move(pool));
   if (options_.ordered) {
@@ -381,41 +381,45 @@ void PushConsumerCore::Submit(const QueuePtr& queue, std::vector<ReceivedMessage
   pool_->Submit(batch);
 }
 
-void PushConsumerCore::OnTaskDone(const ConsumeTaskPtr& task) {
+void PushConsumerCore::OnTasksDone(std::span<const ConsumeTask> tasks) {
   DCHECK_ON(runtime_->loop());
-  if (task->source->ordered_run_deadline) {
-    LogTaskError(log(), *task);
-    return ordered_->OnRunEnded(*task);
+  const ConsumeTask& first = tasks.front();
+  if (first.source->ordered_run_deadline) {
+    LogTaskError(log(), first);
+    return ordered_->OnRunEnded(first);
   }
-  ORBITMQ_DCHECK(tasks_in_flight_ > 0, "each task completes once");
-  --tasks_in_flight_;
-  if (task->source->queue_serial == 0) {
-    FinishDirectCall(*task);
-    return CheckDrained();
+  if (first.source->queue_serial == 0) {
+    for (const ConsumeTask& task : tasks) FinishDirectCall(task);
+  } else if (pop_ && ReceiptOf(first.messages.front()) != nullptr) {
+    for (const ConsumeTask& task : tasks) LogTaskError(log(), task);
+    pop_->OnTasksDone(tasks);
+  } else {
+    FinishOrSendBack(tasks);
   }
-  if (pop_ && ReceiptOf(task->messages.front()) != nullptr) {
-    LogTaskError(log(), *task);
-    pop_->OnTaskDone(*task);
-    return CheckDrained();
-  }
-  const QueuePtr queue = member_.queues().Find(task->source->queue);
-  const bool current = queue && queue->serial() == task->source->queue_serial && !queue->dropped();
-  if (!current || task->outcome == ConsumeTask::Outcome::kSkipped) return CheckDrained();
-  LogTaskError(log(), *task);
-  const int64_t count = static_cast<int64_t>(task->messages.size());
-  int64_t done = 0;
-  for (size_t i = 0; i < task->messages.size(); ++i) {
-    if (task->Succeeded(i)) {
-      ++done;
-      queue->Finish(task->messages[i].queue_offset());
-    } else if (withdrawal_ == Withdrawal::kNone) {  // Otherwise the queue's next owner retries the message.
-      send_backs_.SendBack(queue, task->messages[i], task->delay_level);
+  ORBITMQ_DCHECK(tasks_in_flight_ >= tasks.size(), "each task completes once");
+  tasks_in_flight_ -= tasks.size();
+  CheckDrained();
+}
+
+void PushConsumerCore::FinishOrSendBack(std::span<const ConsumeTask> tasks) {
+  const ConsumeSource& source = *tasks.front().source;
+  const QueuePtr queue = member_.queues().Find(source.queue);
+  if (!queue || queue->serial() != source.queue_serial || queue->dropped()) return;
+  for (const ConsumeTask& task : tasks) {
+    if (task.outcome == ConsumeTask::Outcome::kSkipped) continue;
+    LogTaskError(log(), task);
+    for (size_t i = 0; i < task.messages.size(); ++i) {
+      if (task.Succeeded(i)) {
+        queue->Finish(task.messages[i].queue_offset());
+      } else if (withdrawal_ == Withdrawal::kNone) {  // Otherwise the queue's next owner retries the message.
+        send_backs_.SendBack(queue, task.messages[i], task.delay_level);
+      }
     }
   }
+  const ConsumeStats::Outcome outcome = OutcomeOf(tasks);
+  if (outcome.calls == 0) return;
   queue->RecordConsumeTime();
-  member_.stats().RecordConsumed(task->source->queue.topic, {done, count - done, task->took},
-                                 instance_->Now());
-  CheckDrained();
+  member_.stats().RecordConsumed(source.queue.topic, outcome, instance_->Now());
 }
 
 int32_t PushConsumerCore::ReconsumeTimesMax() const {

@@ -82,7 +82,8 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
   void Close(Status outcome);
 
   // Handles the result of a listener call.
-  void OnTaskDone(const ConsumeTaskPtr& task);
+  void OnTasksDone(std::span<const ConsumeTask> tasks);
+  void FinishOrSendBack(std::span<const ConsumeTask> tasks);
   void Submit(const QueuePtr& queue, std::vector<ReceivedMessage> messages);
   void ArmTimeoutScan();
   void ScanTimeouts();

@@ -72,7 +72,11 @@ struct ConsumePool::State : std::enable_shared_from_this<State> {
   std::atomic<Duration::rep> average_duration{kQueueDelayMax.count()};
 
   Mutex completed_mutex;  // A leaf lock, like `mutex`.
-  std::vector<ConsumeTaskPtr> completed ORBITMQ_GUARDED_BY(completed_mutex);
+  struct Completed {
+    ConsumeBatchPtr batch;
+    std::span<const ConsumeTask> tasks;
+  };
+  std::vector<Completed> completed ORBITMQ_GUARDED_BY(completed_mutex);
   // The loop will collect the results within kQueueDelayMax.
   bool collect_timer_armed ORBITMQ_GUARDED_BY(completed_mutex) = false;
   // A task that collects the results has been posted to the loop.
@@ -219,7 +223,7 @@ void ConsumePool::Submit(ConsumeBatchPtr batch) {
 
 std::optional<int64_t> ConsumePool::SkipQueued(const MessageQueue& queue, uint64_t queue_serial) {
   DCHECK_ON(state_->loop);
-  std::vector<ConsumeTaskPtr> skipped;
+  std::vector<State::Completed> skipped;
   {
     // With the mutex held, no thread can start on a later batch while an earlier one is being skipped.
     const MutexLock lock(state_->mutex);
@@ -227,15 +231,17 @@ std::optional<int64_t> ConsumePool::SkipQueued(const MessageQueue& queue, uint64
     if (backlog == state_->backlogs.end()) return std::nullopt;
     for (const ConsumeBatchPtr& batch : backlog->second) {
       if (batch->source().queue_serial != queue_serial) continue;
-      for (ConsumeTask& task : batch->ClaimRest()) skipped.emplace_back(batch, state_->MarkClaimed(&task));
+      const std::span<ConsumeTask> rest = batch->ClaimRest();
+      state_->queued_tasks.fetch_sub(rest.size(), std::memory_order_relaxed);
+      if (!rest.empty()) skipped.push_back({batch, rest});
     }
   }
   if (skipped.empty()) return std::nullopt;
   int64_t lowest = INT64_MAX;
   const MutexLock lock(state_->completed_mutex);
-  for (ConsumeTaskPtr& task : skipped) {
-    lowest = std::min(lowest, task->messages.front().queue_offset());
-    state_->completed.push_back(std::move(task));
+  for (State::Completed& rest : skipped) {
+    lowest = std::min(lowest, rest.tasks.front().messages.front().queue_offset());
+    state_->completed.push_back(std::move(rest));
   }
   state_->CollectNow();
   return lowest;
@@ -481,18 +487,23 @@ void ConsumePool::CallListener(State& state, ConsumeTask& task) {
 void ConsumePool::Complete(const std::shared_ptr<State>& state, const ConsumeBatchPtr& batch,
                            ConsumeTask& task) {
   const MutexLock lock(state->completed_mutex);
-  state->completed.emplace_back(batch, &task);
+  State::Completed* const last = state->completed.empty() ? nullptr : &state->completed.back();
+  if (last != nullptr && last->batch == batch && &last->tasks.back() + 1 == &task) {
+    last->tasks = {last->tasks.data(), last->tasks.size() + 1};
+  } else {
+    state->completed.push_back({batch, {&task, 1}});
+  }
   if (!state->collect_timer_armed || task.took >= kFastCallMax) state->CollectNow();
 }
 
 void ConsumePool::Collect(State& state) {
-  std::vector<ConsumeTaskPtr> completed;
+  std::vector<State::Completed> completed;
   {
     const MutexLock lock(state.completed_mutex);
     state.collect_posted = false;
     completed.swap(state.completed);
   }
-  for (const ConsumeTaskPtr& done : completed) state.options.on_done(done);
+  for (const State::Completed& done : completed) state.options.on_done(done.tasks);
 }
 
 void ConsumePool::Suspend(bool suspended) { state_->suspended.store(suspended, std::memory_order_release); }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -24,9 +25,9 @@ struct ConsumePoolOptions {
   // Called on the loop when a thread cannot be created. The pool continues with its `thread_count` existing
   // threads and retries periodically.
   std::function<void(const Status& error, size_t thread_count)> on_thread_error{};
-  // Called on the loop exactly once for every submitted task, when it completes. For an ordered run, called
-  // only for the task that ended the run; all earlier tasks succeeded.
-  std::function<void(const ConsumeTaskPtr&)> on_done;
+  // Gets every submitted task exactly once, on the loop, together with the following tasks of its batch that
+  // have completed next. Of an ordered run it gets only the task that ended it; all earlier tasks succeeded.
+  std::function<void(std::span<const ConsumeTask>)> on_done;
 };
 
 // Runs one consumer's listener for a queue of tasks, on the pool's own threads or on an executor supplied by

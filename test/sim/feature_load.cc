@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/message/popped_message.h"
-#include "client/producer/transaction_core.h"
+#include "client/transaction/transaction_core.h"
 #include "common/base/strings.h"
 #include "common/message/names.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "client/producer/transaction_core.h"
+#include "client/transaction/transaction_core.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "common/message/names.h"

@@ -8,9 +8,9 @@
 
 #include <gtest/gtest.h>
 
-#include "client/producer/transaction_core.h"
 #include "client/pull/pull_consumer_core.h"
 #include "client/runtime/blocking_wait.h"
+#include "client/transaction/transaction_core.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
 #include "test/client/served_client_fixture.h"

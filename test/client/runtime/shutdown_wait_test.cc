@@ -8,10 +8,10 @@
 #include <gtest/gtest.h>
 
 #include "client/producer/producer_core.h"
-#include "client/producer/transaction_core.h"
 #include "client/push/push_consumer_core.h"
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/client_runtime.h"
+#include "client/transaction/transaction_core.h"
 #include "remoting/protocol/codes.h"
 #include "test/client/real_client_fixture.h"
 

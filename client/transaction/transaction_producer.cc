@@ -3,10 +3,10 @@
 
 #include <utility>
 
-#include "client/producer/transaction_core.h"
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/process_context.h"
 #include "client/runtime/user_code.h"
+#include "client/transaction/transaction_core.h"
 
 namespace orbitmq {
 

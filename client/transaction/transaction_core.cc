@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client/producer/transaction_core.h"
+#include "client/transaction/transaction_core.h"
 
 #include "client/message/received_rep.h"
 #include "client/producer/producer_options.h"
@@ -104,8 +104,10 @@ void TransactionCore::StartPool(TransactionChecker checker, int threads) {
                         {"reason", reason.text()}});
     }
   };
-  pool.on_done = [weak = weak_from_this()](const ConsumeTaskPtr& task) {
-    if (const auto self = weak.lock()) self->OnChecked(*task);
+  pool.on_done = [weak = weak_from_this()](std::span<const ConsumeTask> tasks) {
+    const auto self = weak.lock();
+    if (!self) return;
+    for (const ConsumeTask& task : tasks) self->OnChecked(task);
   };
   pool_ = std::make_unique<ConsumePool>(runtime_->env(), runtime_->loop(), std::move(pool));
 }
