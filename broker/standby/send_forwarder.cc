@@ -15,6 +15,8 @@ using proto::ResponseCode;
 
 namespace {
 
+constexpr std::string_view kMixedBatchKey = "orbitmqMixed";
+
 bool IsForwarded(const net::ServerRequest& request) {
   return (request.command().flag & proto::kFlagForwarded) != 0;
 }
@@ -69,7 +71,7 @@ void SendForwarder::Forward(const JobRef& job) {
     return Retry(job);
   }
   // The master may be Apache's, which would store compressed and delayed entries as plain ones.
-  if (job->request.command().Ext("orbitmqMixed") && !job->request.command().oneway())
+  if (job->request.command().Ext(kMixedBatchKey) && !job->request.command().oneway())
     return ReplyError(job->request, ResponseCode::kSystemBusy, std::string(kRejectedBySlave));
   const Duration left = job->deadline - deps_.env.clock().Monotonic();
   proto::Command command = proto::ToOwned(job->request.command());
@@ -98,6 +100,7 @@ void SendForwarder::OnResponse(const JobRef& job, Result<proto::Command> reply) 
   // After a switch of static roles, this broker is the missing replica until it has connected.
   if (!job->serve && proto::ReasonOf(*reply) == Reason::kTooFewReplicas && HasTimeToRetry(*job))
     return Retry(job);
+  if (reply->ext.Find(kMixedBatchKey)) reply->ext.Set(kMixedBatchKey, "false");  // It speaks for this broker.
   job->request.Reply({reply->code, std::move(reply->remark), std::move(reply->ext), std::move(reply->body)});
 }
 

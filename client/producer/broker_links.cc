@@ -208,7 +208,11 @@ void BrokerLinks::OnOutcome(const SendBatch& batch, const Status& outcome) {
   } else if ((outcome.ok() || outcome.wire_code() >= 0) && health_.EndOutage(broker)) {
     on_recovery_();
   }
-  if (outcome.ok() || !(SuggestsStaleRoute(outcome) || IsUnknownQueue(outcome))) return;
+  if (outcome.ok()) return;
+  // A former master forwards all sends but mixed batches.
+  const bool demoted =
+      IsRejectedBySlave(outcome) && std::exchange(connections_[batch.master].mixed_batches_at, std::nullopt);
+  if (!demoted && !SuggestsStaleRoute(outcome) && !IsUnknownQueue(outcome)) return;
   RouteLookup lookup = LookupOf(batch.queue.topic, /*stale=*/true);
   if (SuggestsStaleRoute(outcome)) lookup.failed_broker = batch.master;
   instance_.RefreshRoute(lookup);

@@ -65,6 +65,11 @@ inline bool IsUnknownTopic(const Status& error) {
   return error.wire_code() == proto::ResponseCode::kTopicNotExist;
 }
 
+// Apache's brokers give the same answer when they are overloaded.
+inline bool IsRejectedBySlave(const Status& error) {
+  return error.code() == StatusCode::kBusy && error.text().find("[REJECTREQUEST]") != std::string_view::npos;
+}
+
 // While too few replicas are in sync, brokers reject a send with SYSTEM_ERROR before storing it. Only the
 // error text distinguishes this from a failure with an unknown outcome.
 inline Status ClassifySendError(const Status& error) {

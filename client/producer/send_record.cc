@@ -100,6 +100,7 @@ char* RecordQueue::Allocate(Position before, SendRecord&& send, size_t entry_byt
   char* const space = chunk->block.get() + std::exchange(chunk->used, chunk->used + entry_bytes);
   ++size_;
   bytes_ += send.bytes;
+  chunk->serial_max = std::max(chunk->serial_max, send.serial);
   chunk->records.emplace_back(std::move(send)).entry = {space, entry_bytes};
   return space;
 }
@@ -117,13 +118,23 @@ void RecordQueue::Insert(Position before, SendRecord&& send) {
 }
 
 void RecordQueue::Restore(std::vector<SendRecord>& sends) {
-  const auto later = std::ranges::find_if(
-      chunks_, [serial = sends.front().serial](Chunk& chunk) { return chunk.front().serial > serial; });
+  const auto first = std::ranges::find_if(
+      chunks_, [&sends](const Chunk& chunk) { return chunk.serial_max > sends.front().serial; });
+  const auto later = std::find_if(
+      first, chunks_.end(), [&sends](Chunk& chunk) { return chunk.front().serial > sends.back().serial; });
+  std::list<Chunk> overlapping;  // Keeps their entries until those are copied.
+  overlapping.splice(overlapping.end(), chunks_, first, later);
+  for (Chunk& chunk : overlapping) {
+    for (; chunk.popped < chunk.records.size(); ++chunk.popped, --size_)
+      bytes_ -= sends.emplace_back(std::move(chunk.front())).bytes;
+  }
+  if (!overlapping.empty()) std::ranges::sort(sends, {}, &SendRecord::serial);
   for (SendRecord& send : sends) Insert(later, std::move(send));
 }
 
 void RecordQueue::Splice(RecordQueue& later) {
   later.AdaptTo(later.chunks_.back());
+  for (Chunk& chunk : later.chunks_) chunk.serial_max = chunk.records.back().serial;  // Assigned since Push.
   chunks_.splice(chunks_.end(), later.chunks_);
   size_ += std::exchange(later.size_, 0);
   bytes_ += std::exchange(later.bytes_, 0);

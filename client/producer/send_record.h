@@ -145,7 +145,7 @@ class RecordQueue final {
   void Push(SendRecord&& send, const BatchEntry& entry);
   // These two copy the entries.
   void Push(SendRecord&& send) { Insert(chunks_.end(), std::move(send)); }
-  // Puts back sends that were popped together, ahead of the later ones.
+  // Puts back sends that were popped together, each ahead of all later ones.
   void Restore(std::vector<SendRecord>& sends);
   // Takes over all sends of `later`, with their memory.
   void Splice(RecordQueue& later);
@@ -157,6 +157,7 @@ class RecordQueue final {
     size_t used = 0;
     std::vector<SendRecord> records{};
     size_t popped = 0;
+    uint64_t serial_max = 0;
     SendRecord& front() { return records[popped]; }
   };
   using Position = std::list<Chunk>::iterator;

@@ -469,7 +469,7 @@ bool TopicSends::End(SendRequest& request, const Status& outcome) {
   request.lane->keys_in_flight &= ~request.keys;
   const bool throttled = IsThrottled(outcome) && context_.options.when_full == WhenFull::kWait;
   for (SendLink* link : {request.link, &topic_link_}) {
-    link->error = outcome;
+    if (outcome.code() != StatusCode::kInvalidArgument) link->error = outcome;  // Not that of one message.
     if (outcome.ok() || throttled) link->progress_at = now;
   }
   return true;
@@ -497,10 +497,11 @@ void TopicSends::OnReply(const RequestPtr& request, Result<net::SendReply> reply
   if (request->RecordFailure(error, context_))
     return Return(*request, std::make_shared<const SendHistory>(std::move(request->history)));
   const bool stored = request->first().details && request->first().details->stored;
-  if (request->records.size() > 1 && request->history.persisted == Persisted::kNo && !stored &&
-      ShouldSplit(error)) {
+  if (request->records.size() > 1 && error.persisted() == Persisted::kNo && !stored && ShouldSplit(error)) {
     request->lane->bytes_max = request->bytes / 2;
-    return Return(*request, nullptr);
+    if (request->history.persisted == Persisted::kNo) return Return(*request, nullptr);
+    request->history.error = {};
+    return Return(*request, std::make_shared<const SendHistory>(std::move(request->history)));
   }
   // The broker uses the same code for other invalid messages, so match on the text.
   if (error.text().find("body length limit") == std::string::npos) return FailAll(*request, error);

@@ -22,7 +22,7 @@ namespace orbitmq::client {
 //   2. The waiting sends of a sharding key are in one lane, in call order, and those on the wire in one
 //   request.
 //   3. The sends of an ordered key complete in call order.
-//   4. A batch is split only if nothing of it was stored.
+//   4. A batch is split only after an attempt that stored nothing of it.
 class TopicSends final {
  public:
   // `name` includes the namespace. `context` must outlive this object.

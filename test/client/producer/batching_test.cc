@@ -40,6 +40,14 @@ class BatchingTest : public SimClientTest {
     StartProducer(std::move(options));
     for (int i = 0; i < 2; ++i) ASSERT_TRUE(Send(NewMessage("first")).ok());
   }
+  void AnswerLikeOurBroker() {
+    a_->fake.Override(RequestCode::kSendMessageV2, [](const proto::CommandView&) {
+      net::Response response;
+      proto::EncodeHeader(proto::SendMessageResponseHeader{.msg_id = "ID", .orbitmq_mixed = true},
+                          response.ext);
+      return response;
+    });
+  }
   void RejectBatches(int32_t code) {
     a_->fake.Override(RequestCode::kSendBatchMessage,
                       [code](const proto::CommandView&) { return FakeReply(code, "no batches here"); });
@@ -314,12 +322,7 @@ TEST_F(BatchingTest, SendAsync_DeadBrokerLeavesTheRing_WaitingKeysMoveInOrder) {
 }
 
 TEST_F(BatchingTest, SendAsync_MixedBatchFailsOverToApachesBroker_IsSentSingly) {
-  a_->fake.Override(RequestCode::kSendMessageV2, [](const proto::CommandView&) {
-    net::Response response;
-    proto::EncodeHeader(proto::SendMessageResponseHeader{.msg_id = "ID", .orbitmq_mixed = true},
-                        response.ext);
-    return response;
-  });
+  AnswerLikeOurBroker();
   RejectBatches(ResponseCode::kServiceNotAvailable);
   StartWithTwoBrokers(Defaults());
   const Message delayed{.topic = kTopic, .body = "x", .delay_level = 3};
@@ -330,6 +333,33 @@ TEST_F(BatchingTest, SendAsync_MixedBatchFailsOverToApachesBroker_IsSentSingly) 
   ExpectAllOk(sends);
   EXPECT_GT(Batches(), 0u);
   EXPECT_EQ(b_->fake.RequestCount(RequestCode::kSendBatchMessage), 0u);
+}
+
+TEST_F(BatchingTest, SendAsync_DemotedMasterRejectsMixedBatches_FindsTheNewOne) {
+  AnswerLikeOurBroker();
+  StartBatching(Defaults());
+  const Message delayed{.topic = kTopic, .body = "x", .delay_level = 3};
+  ASSERT_TRUE(Send(delayed).ok());
+  a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
+    return FakeReply(ResponseCode::kSystemBusy, "[REJECTREQUEST]system busy");
+  });
+  ns_->fake.SetRoute(kTopic, {&b_->fake}, 4);
+  std::vector<std::shared_ptr<Sent>> sends(20);
+  for (auto& sent : sends) sent = SendAsync(delayed, {.sharding_key = "k"});
+  Run(milliseconds(300));
+  ExpectAllOk(sends);
+}
+
+TEST_F(BatchingTest, SendAsync_RetryOfAnUnknownOutcomeIsRejected_IsSplit) {
+  StartBatching();
+  a_->fake.Override(RequestCode::kSendBatchMessage,
+                    [first = std::make_shared<bool>(true)](const proto::CommandView&) {
+                      return FakeReply(std::exchange(*first, false) ? ResponseCode::kSystemError
+                                                                    : ResponseCode::kMessageIllegal);
+                    });
+  const auto sends = SendMany(8);
+  Run(seconds(1));
+  ExpectAllOk(sends);
 }
 
 TEST_F(BatchingTest, SendAsync_ManyTopicsWaitForABroker_ShareItsProbes) {
@@ -517,6 +547,30 @@ TEST(SendWindowTest, AnyLink_UsesItsRateWithinHalfTheTimeout) {
       EXPECT_LT(result.latency_max, milliseconds(1500)) << rate;
       EXPECT_GT(result.utilization, 0.8) << rate;
     }
+  }
+}
+
+TEST(RecordQueueTest, Restore_InAnyOrder_KeepsTheCallOrder) {
+  Random random(1);
+  RecordQueue queue;
+  std::vector<RecordList> in_flight;
+  for (uint64_t serial = 0; serial < 2000;) {
+    for (uint64_t count = random.Below(4); count > 0; --count, ++serial)
+      queue.Push({.serial = serial}, {0, StrCat(serial), ""});
+    if (random.Below(2) == 0 && !queue.empty()) {
+      RecordList& request = in_flight.emplace_back();
+      for (uint64_t count = 1 + random.Below(8); count > 0 && !queue.empty(); --count) queue.PopInto(request);
+    } else if (!in_flight.empty()) {
+      std::swap(in_flight[random.Below(in_flight.size())], in_flight.back());
+      queue.Restore(in_flight.back().records);
+      in_flight.pop_back();
+    }
+    std::vector<uint64_t> serials;
+    queue.ForEach([&serials](const SendRecord& send) {
+      serials.push_back(std::stoull(std::string(send.Parts().body)));
+    });
+    ASSERT_TRUE(std::ranges::is_sorted(serials));
+    ASSERT_EQ(serials.size(), queue.size());
   }
 }
 
