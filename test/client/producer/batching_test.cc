@@ -343,6 +343,7 @@ TEST_F(BatchingTest, SendAsync_DemotedMasterRejectsMixedBatches_FindsTheNewOne) 
   a_->fake.Override(RequestCode::kSendBatchMessage, [](const proto::CommandView&) {
     return FakeReply(ResponseCode::kSystemBusy, "[REJECTREQUEST]system busy");
   });
+  b_ = std::make_unique<SimServer>(scheduler_, network_, log_, "10.0.0.4", "a");
   ns_->fake.SetRoute(kTopic, {&b_->fake}, 4);
   std::vector<std::shared_ptr<Sent>> sends(20);
   for (auto& sent : sends) sent = SendAsync(delayed, {.sharding_key = "k"});
