@@ -51,22 +51,20 @@ AsyncSends::AsyncSends(ClientRuntime& runtime, const ProducerOptions& options,
 size_t AsyncSends::MemoryOf(const Request& request) const {
   const bool batch = request.messages.size() > 1;
   const bool selects = static_cast<bool>(request.options.selector);
-  size_t bytes = request.solo ? kSoloOverheadBytes : kRecordOverheadBytes;
+  size_t bytes =
+      (request.solo ? kSoloOverheadBytes : kRecordOverheadBytes) + (selects ? sizeof(Selection) : 0);
   for (const Message& message : request.messages) {
     size_t properties = message.tag.size() + message.lite_topic.size() + 2 * message.idempotency_key.size();
     for (const std::string& key : message.keys) properties += key.size() + sizeof(key);
     for (const auto& entry : message.properties)
       properties += entry.first.size() + entry.second.size() + sizeof(entry);
     bytes += message.body.size() + properties;
-    const bool keeps_body = KeepsBody(message, options_);
-    if (!request.solo && !selects && !keeps_body) continue;
+    if (!request.solo && !IsKept(message, request.options, options_)) continue;
     // The message is kept in addition to its encoded form, which may share the body.
-    const bool copied =
-        batch || IsCompressible(message.body.size(), options_) || (selects && (request.solo || !keeps_body));
-    bytes += (batch          ? kMessageOverheadBytes
-              : request.solo ? 0
-                             : sizeof(SendDetails) + sizeof(Selection)) +
-             (copied ? message.body.size() : 0) + properties;
+    const bool copied = batch || IsCompressible(message.body.size(), options_) || (selects && request.solo);
+    bytes += (copied ? message.body.size() : 0) + properties;
+    if (batch) bytes += kMessageOverheadBytes;
+    if (!request.solo) bytes += sizeof(SendDetails) + sizeof(Message);
   }
   return bytes;
 }

@@ -36,10 +36,12 @@ struct AsyncSend {
   OrderedKeys::Ticket ticket;  // Null unless the send is ordered.
 };
 
-// Whether a send keeps the application's buffer, instead of copying the body into a batch.
-inline bool KeepsBody(const Message& message, const ProducerOptions& options) {
+// Whether a send that may share a request keeps the application's message, instead of copying its body.
+inline bool IsKept(const Message& message, const SendOptions& send, const ProducerOptions& producer) {
   constexpr size_t kKeptBodyBytesMin = 4096;
-  return message.body.size() >= kKeptBodyBytesMin || IsCompressible(message.body.size(), options);
+  // A selector must see the key and the token, which no entry has.
+  return message.body.size() >= kKeptBodyBytesMin || IsCompressible(message.body.size(), producer) ||
+         (send.selector && (!message.idempotency_key.empty() || message.resend_token.rep));
 }
 
 // Admits a producer's asynchronous sends, and routes their results to hooks and callbacks.

@@ -100,8 +100,8 @@ Result<SendRecord> ProducerCore::TargetOf(SendOptions& options, const Message* m
   if (!options.selector || message == nullptr) return send;
   if (const Status thread = selector_thread ? Status() : callbacks_->Start(); !thread.ok())
     return NotStored(thread);
-  send.Details().selection = std::make_shared<Selection>(
-      Selection{std::move(options.selector), *message, std::move(selector_thread)});
+  send.selection = std::make_shared<Selection>(
+      std::move(options.selector), std::make_shared<const Message>(*message), std::move(selector_thread));
   return send;
 }
 
@@ -291,22 +291,16 @@ void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallb
   if (!message.idempotency_key.empty()) send.Details().idempotency_key = message.idempotency_key;
   if (message.resend_token.rep) send.Details().resend_token = message.resend_token;
   if (!observed.empty()) send.Details().observed = std::move(observed);
-  const bool keeps_body = KeepsBody(message, options_);
-  std::shared_ptr<const Message> kept;
-  if (options.selector) {
-    const auto& selection = send.Details().selection =
-        std::make_shared<Selection>(std::move(options.selector), std::move(message));
-    kept = {selection, &selection->message};
-  } else if (keeps_body) {
-    kept = std::make_shared<const Message>(std::move(message));
-  }
-  if (keeps_body) {
+  const auto kept =
+      IsKept(message, options, options_) ? std::make_shared<const Message>(std::move(message)) : nullptr;
+  if (options.selector) send.selection = std::make_shared<Selection>(std::move(options.selector), kept);
+  if (kept) {
     SendDetails& details = send.Details();
     details.uncompressed_body = details.message.body = Bytes(kept, kept->body);
     CompressBody(rules_, details.message);
   }
   const Message& sent = kept ? *kept : message;
-  const bool mixed = NeedsMixedBatch(sent, keeps_body ? send.details->message.sys_flag : 0);
+  const bool mixed = NeedsMixedBatch(sent, kept ? send.details->message.sys_flag : 0);
   send.sharing = mixed ? Sharing::kMixedBatches : Sharing::kAnyBroker;
   accumulator_->Add(sent, std::move(send));
 }

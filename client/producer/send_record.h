@@ -28,9 +28,9 @@ using SelectorThread = std::function<void(Task)>;
 // The call of a send's queue selector. The first three members are immutable.
 struct Selection {
   QueueSelector selector;
-  Message message;
-  SelectorThread thread{};     // If empty, the callback thread.
-  uint64_t route_version = 0;  // Of the route for which it was last asked.
+  std::shared_ptr<const Message> message{};  // If null, it is rebuilt from the entry.
+  SelectorThread thread{};                   // If empty, the callback thread.
+  uint64_t route_version = 0;                // Of the route for which it was last asked.
   std::optional<Result<size_t>> index{};
 };
 
@@ -40,7 +40,6 @@ struct SendDetails {
   OutgoingMessage message;
   std::optional<MessageQueue> queue;  // SendOptions::queue, with the namespace.
   std::string lite_topic;
-  std::shared_ptr<Selection> selection;
   std::shared_ptr<const SendHistory> history;  // Shared by the sends of a batch that has failed.
   std::unique_ptr<SendResult> stored;          // A result other than kOk, while another broker is tried.
 
@@ -69,6 +68,7 @@ enum class Sharing : uint8_t {
 // One send. It is moved several times and read on three cores, so its size is much of the cost of a send.
 struct SendRecord {
   std::unique_ptr<SendDetails> details{};  // May be null.
+  std::shared_ptr<Selection> selection{};  // May be null.
   OrderedKey* key = nullptr;               // Null unless the send is ordered.
   std::chrono::duration<int32_t, std::milli> timeout{0};
   std::optional<int32_t> key_hash{};  // Of the sharding key or the lite topic.
@@ -95,7 +95,7 @@ struct SendRecord {
   }
   // Whether the send must not fail over to another queue.
   bool has_fixed_queue() const {
-    return key_hash || (details && (details->queue || details->selection)) || has_idempotency_key();
+    return key_hash || selection || (details && details->queue) || has_idempotency_key();
   }
   BatchEntry Parts() const;
   std::string_view Id() const;
@@ -130,6 +130,7 @@ class RecordQueue final {
   // The queue must not be empty. Move from front() before calling Pop, which invalidates the entry.
   SendRecord& front() { return chunks_.front().front(); }
   const SendRecord& front() const { return chunks_.front().records[chunks_.front().popped]; }
+  const EntryBlock& front_block() const { return chunks_.front().block; }
   const SendRecord& back() const { return chunks_.back().records.back(); }
   void Pop();
   // Pops the first send without copying its entry.

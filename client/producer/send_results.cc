@@ -59,6 +59,7 @@ void Complete(SendRecord& send, Result<SendResult> result) {
     *message.failure = FailureOf(send);
   // A connection may keep the request for longer.
   const std::unique_ptr<SendDetails> details = std::move(send.details);
+  send.selection.reset();
   details->done(std::move(result));
 }
 
@@ -85,6 +86,7 @@ class Callbacks final {
     const OrderedKeys::CallbackScope scope(send.details ? std::move(send.details->ticket) : nullptr);
     if (!outcome_.ok()) HandBack(send);
     send.details.reset();
+    send.selection.reset();
     callback(std::move(outcome_));
   }
 

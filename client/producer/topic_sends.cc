@@ -44,14 +44,15 @@ bool ShouldSplit(const Status& error) {
          (!error.retriable() || IsUnknownQueue(error) || IsUnknownTopic(error));
 }
 
-Result<size_t> CallSelector(const Selection& selection, const std::vector<MessageQueue>& queues) {
-  size_t index = 0;
-  const Status called = RunUserCode([&] { index = selection.selector(queues, selection.message); });
-  if (called.ok()) return index;
-  return Status(StatusCode::kInvalidArgument, called.text()).Annotate("queue selector");
-}
-
 }  // namespace
+
+void TopicSends::SelectorCall::Run(const std::string& topic, const std::vector<MessageQueue>& queues) {
+  const Status called = RunUserCode([&] {
+    index = selection->message ? selection->selector(queues, *selection->message)
+                               : selection->selector(queues, RestoreMessage(topic, entry));
+  });
+  if (!called.ok()) index = Status(StatusCode::kInvalidArgument, called.text()).Annotate("queue selector");
+}
 
 TopicSends::TopicSends(SendContext& context, std::string name)
     : context_(context),
@@ -105,7 +106,6 @@ Result<SendLane*> TopicSends::LaneOf(const SendRecord& send) {
   if (!route_) return &unrouted_;
   const auto& ring = route_->hash_ring;
   QueueKeys keys{.key_hash = send.key_hash};
-  std::optional<size_t> index;
   if (const SendDetails* const details = send.details.get()) {
     const auto pin = PinOf(send, name_, *route_);
     if (!pin.ok()) return pin.status();
@@ -116,19 +116,18 @@ Result<SendLane*> TopicSends::LaneOf(const SendRecord& send) {
                     StrCat("SendOptions::queue belongs to topic '", details->queue->topic,
                            "', but the message's topic is '", name_, "'"));
     }
-    if (const auto& selection = details->selection) {
-      if (std::exchange(selection->route_version, route_version_) != route_version_) {
-        selection->index.reset();
-        to_select_.push_back(selection);
-      }
-      if (!selection->index) return send.blocking ? &unselected_blocking_ : &unselected_;
-      if (!selection->index->ok()) return selection->index->status();
-      index = **selection->index % ring.size();
-    }
     keys.lite_topic = details->lite_topic;
     if (send.has_idempotency_key()) keys.idempotent_id = send.Id();
   }
-  if (!index) index = RingIndexOf(keys, ring);
+  std::optional<size_t> index;
+  if (const auto& selection = send.selection) {
+    if (selection->route_version != route_version_ || !selection->index)
+      return send.blocking ? &unselected_blocking_ : &unselected_;
+    if (!selection->index->ok()) return selection->index->status();
+    index = **selection->index % ring.size();
+  } else {
+    index = RingIndexOf(keys, ring);
+  }
   if (!index) return send.blocking ? &any_queue_blocking_ : &any_queue_;
   if (ring_lanes_[*index] == nullptr) ring_lanes_[*index] = &LaneOf(ring[*index]);
   return ring_lanes_[*index];
@@ -139,9 +138,7 @@ void TopicSends::Activate(SendLane& lane) {
 }
 
 bool TopicSends::MoveCharge(SendRecord& send, const SendLane& lane) const {
-  if (!send.details || !send.details->selection || !send.has_callback() || !lane.queue ||
-      route_->brokers.size() < 2)
-    return true;
+  if (!send.selection || !send.has_callback() || !lane.queue || route_->brokers.size() < 2) return true;
   AsyncBudget::Share* const share =
       context_.budget->Move({send.share, 1, send.charged_bytes}, application_name_, lane.queue->broker_name);
   if (share != nullptr) send.share = share;
@@ -153,7 +150,7 @@ void TopicSends::Place(RecordQueue& from, MonoTime now) {
   const Result<SendLane*> chosen = LaneOf(send);
   // An ordered send waits for its turn to fail.
   SendLane& lane = chosen.ok() ? **chosen : unrouted_;
-  if (!chosen.ok()) send.details->error = chosen.status();
+  if (!chosen.ok()) send.Details().error = chosen.status();
   if (const Status error = ErrorOf(send, lane, now); !error.ok()) return failed_.Add(from, error);
   if (!MoveCharge(send, lane)) return failed_.Add(from, BudgetError(context_.options));
   // An ordered send that is overdue waits for its turn, in which the timeout starts again.
@@ -161,6 +158,10 @@ void TopicSends::Place(RecordQueue& from, MonoTime now) {
   sweep_at_ = std::min(sweep_at_, deadline > now ? deadline : now + send.timeout);
   if (!lane.sends.empty() && !CanShareRequest(lane.sends.back(), send))
     lane.flush_before = std::max(lane.flush_before, send.serial);
+  if (IsUnselected(lane) && std::exchange(send.selection->route_version, route_version_) != route_version_) {
+    send.selection->index.reset();
+    to_select_.push_back({send.selection, from.front_block(), send.Parts()});
+  }
   lane.sends.Push(std::move(send));
   from.Pop();
   Activate(lane);
@@ -192,8 +193,7 @@ Status TopicSends::ExpiredError(const SendRecord& send, const SendLane& lane) co
     if (cached && cached->masterless) return NoMasterError();
     return lookup_error_.ok() ? brokers.LookupTimeoutError() : lookup_error_;
   }
-  if (&lane == &unselected_ || &lane == &unselected_blocking_)
-    return {StatusCode::kTimeout, "timed out waiting for the queue selector"};
+  if (IsUnselected(lane)) return {StatusCode::kTimeout, "timed out waiting for the queue selector"};
   Status unusable = NoMasterError();
   for (const MessageQueue& queue :
        lane.queue ? std::span(&*lane.queue, 1) : std::span(route_->publish_queues)) {
@@ -324,36 +324,31 @@ void TopicSends::OnLookup(const Result<RoutePtr>& route) {
 }
 
 // The thread runs its tasks in FIFO order, so the sends keep theirs.
-void TopicSends::RunSelectors(std::vector<std::shared_ptr<Selection>> selections) {
-  const SelectorThread thread = selections.front()->thread;
-  auto on_selected = lifetime_.Guard([this, version = route_version_](const auto& selected, auto& indexes) {
-    for (size_t i = 0; version == route_version_ && i < selected.size(); ++i)
-      selected[i]->index = std::move(indexes[i]);
+void TopicSends::RunSelectors(std::vector<SelectorCall> calls) {
+  const SelectorThread thread = calls.front().selection->thread;
+  auto on_selected = lifetime_.Guard([this, version = route_version_](std::vector<SelectorCall>& finished) {
+    if (version != route_version_) return;
+    for (SelectorCall& call : finished) call.selection->index = std::move(call.index);
     Pump();
   });
-  Task select = [selections = std::move(selections), queues = context_.name_space.Strip(route_->hash_ring),
-                 on_selected = std::move(on_selected), runtime = context_.runtime]() mutable {
-    std::vector<Result<size_t>> indexes;
-    indexes.reserve(selections.size());
-    for (const auto& selection : selections) indexes.push_back(CallSelector(*selection, queues));
+  Task select = [calls = std::move(calls), queues = context_.name_space.Strip(route_->hash_ring),
+                 topic = application_name_, on_selected = std::move(on_selected),
+                 runtime = context_.runtime]() mutable {
+    for (SelectorCall& call : calls) call.Run(topic, queues);
     runtime->loop().Post(
-        [selections = std::move(selections), indexes = std::move(indexes),
-         on_selected = std::move(on_selected)]() mutable { on_selected(selections, indexes); });
+        [calls = std::move(calls), on_selected = std::move(on_selected)]() mutable { on_selected(calls); });
   };
   return thread ? thread(std::move(select)) : context_.callbacks->Post(std::move(select));
 }
 
 void TopicSends::RunSelectors() {
-  std::vector<std::shared_ptr<Selection>> on_callback_thread;
-  for (std::shared_ptr<Selection>& selection : std::exchange(to_select_, {})) {
-    if (selection.use_count() == 1) continue;  // Its send has failed.
-    if (selection->thread) {
-      RunSelectors({std::move(selection)});
-    } else {
-      on_callback_thread.push_back(std::move(selection));
-    }
-  }
-  if (!on_callback_thread.empty()) RunSelectors(std::move(on_callback_thread));
+  std::vector<SelectorCall> calls = std::exchange(to_select_, {});
+  std::erase_if(calls, [this](const SelectorCall& call) {
+    if (call.selection.use_count() == 1) return true;  // Its send has failed.
+    if (call.selection->thread) RunSelectors({call});
+    return static_cast<bool>(call.selection->thread);
+  });
+  if (!calls.empty()) RunSelectors(std::move(calls));
 }
 
 void TopicSends::Pump() {
@@ -412,8 +407,8 @@ bool TopicSends::Release(SendLane& lane, MonoTime now) {
   const size_t waiting = sends.size();
   for (Status error; !sends.empty() && !(error = ErrorOf(sends.front(), lane, now)).ok();)
     failed_.Add(sends, error);
-  const bool selects = &lane == &unselected_ || &lane == &unselected_blocking_;
-  while (selects && !sends.empty() && sends.front().details->selection->index) Place(sends, now);
+  const bool selects = IsUnselected(lane);
+  while (selects && !sends.empty() && sends.front().selection->index) Place(sends, now);
   failed_.Deliver();
   const bool changed = sends.size() < waiting;
   if (sends.empty() || selects) return changed;

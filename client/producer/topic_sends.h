@@ -43,12 +43,24 @@ class TopicSends final {
 
  private:
   using RequestPtr = std::shared_ptr<SendRequest>;
+  // The send itself may move or end during the call.
+  struct SelectorCall {
+    std::shared_ptr<Selection> selection;
+    EntryBlock block;
+    BatchEntry entry;  // In `block`. Used only if the selection has no message.
+    Result<size_t> index = size_t{0};
+
+    void Run(const std::string& topic, const std::vector<MessageQueue>& queues);
+  };
 
   // --- Where a send waits, and for how long
   // Moves the first send of `from` to its lane, or fails it.
   void Place(RecordQueue& from, MonoTime now);
   Result<SendLane*> LaneOf(const SendRecord& send);
   SendLane& LaneOf(const MessageQueue& queue);
+  bool IsUnselected(const SendLane& lane) const {
+    return &lane == &unselected_ || &lane == &unselected_blocking_;
+  }
   void Activate(SendLane& lane);
   // Returns the error with which a waiting send must fail now, if any.
   Status ErrorOf(const SendRecord& send, const SendLane& lane, MonoTime now) const;
@@ -61,7 +73,7 @@ class TopicSends final {
   void AwaitRoute(MonoTime now);
   void OnLookup(const Result<RoutePtr>& route);
   void RunSelectors();
-  void RunSelectors(std::vector<std::shared_ptr<Selection>> selections);
+  void RunSelectors(std::vector<SelectorCall> calls);
   // Charges a send to the broker that its selector has chosen. Returns false if it must be rejected.
   bool MoveCharge(SendRecord& send, const SendLane& lane) const;
   void Pump();
@@ -109,7 +121,7 @@ class TopicSends final {
   SendLane unselected_blocking_{&topic_link_};
   std::vector<SendLane*> active_;  // Includes all lanes that have sends.
   RecordQueue strays_;             // Sends that have come back after the route changed.
-  std::vector<std::shared_ptr<Selection>> to_select_;
+  std::vector<SelectorCall> to_select_;
   std::map<uint64_t, RequestPtr> requests_;  // Keyed by their first serial.
 
   FailedSends failed_;

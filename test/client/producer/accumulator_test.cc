@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -385,6 +386,28 @@ TEST_F(AccumulatorTest, LargeAndSelectedSends_ShareRequests) {
   Finish();
   EXPECT_LE(RequestCount(), 6u);
   ExpectStoredInOrder();
+}
+
+TEST_F(AccumulatorTest, Selector_SeesTheMessageAsItWasSent) {
+  Open();
+  std::vector<Message> seen;
+  const SendOptions selected{.selector = [&seen](const auto&, const Message& message) {
+    seen.push_back(message);
+    return size_t{0};
+  }};
+  Message message{.topic = "D", .body = "b", .tag = "t", .keys = {"k1", "k2"}, .properties = {{"p", "v"}}};
+  message.deliver_after = Millis(5);
+  Post(message, selected);
+  message.idempotency_key = "id";
+  Post(message, selected);
+  Finish();
+  ASSERT_EQ(seen.size(), 2u);
+  for (const Message& got : seen) {
+    EXPECT_EQ(std::tie(got.topic, got.body, got.tag, got.keys, got.properties, got.deliver_after),
+              std::tie(message.topic, message.body, message.tag, message.keys, message.properties,
+                       message.deliver_after));
+  }
+  EXPECT_EQ(seen[0].idempotency_key + "," + seen[1].idempotency_key, ",id");
 }
 
 TEST_F(AccumulatorTest, BlockingSends_AtTheSameTime_ShareARequest) {
