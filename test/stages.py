@@ -55,8 +55,8 @@ class Stage:
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("format", "e2e-long", "shells", "s3", "install", "interop", "asan", "fuzz"),
-    "nightly": ("console", "dropin", "bare", "containers", "monitoring", "bench-smoke", "golden",
+    "extended": ("format", "e2e-long", "shells", "s3", "interop", "asan", "fuzz"),
+    "nightly": ("install", "console", "dropin", "bare", "containers", "monitoring", "bench-smoke", "golden",
                 "mixed-groups", "more-faults", "s3-servers", "platforms", "clang", "asan-unit", "asan-sim",
                 "injected", "races", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
@@ -101,13 +101,12 @@ def stages():
 
     result = [Stage("build", build("release"))]
     result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 10), ("format", 2, 20),
-                         ("e2e-long", 4, 20), ("shells", 1, 5), ("s3", 1, 10), ("install", 2, 15),
-                         ("interop", 1, 30))
+                         ("e2e-long", 4, 20), ("shells", 1, 5), ("s3", 1, 10), ("interop", 1, 30))
     result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"))
-    result += in_release(("console", 1, 15), ("dropin", 1, 10), ("bare", 1, 35), ("containers", 1, 50),
-                         ("monitoring", 1, 15), ("bench-smoke", 1, 5), ("golden", 1, 10),
-                         ("mixed-groups", 1, 40), ("more-faults", 2, 20), ("s3-servers", 1, 40),
-                         ("platforms", 1, 55))
+    result += in_release(("install", 2, 15), ("console", 1, 15), ("dropin", 1, 10), ("bare", 1, 35),
+                         ("containers", 1, 50), ("monitoring", 1, 15), ("bench-smoke", 1, 5),
+                         ("golden", 1, 10), ("mixed-groups", 1, 40), ("more-faults", 2, 20),
+                         ("s3-servers", 1, 40), ("platforms", 1, 55))
     # The "dev" tree is only configured, not built: its compile commands list each source separately.
     configure_dev = Command(["cmake", "--preset", "dev"], 5 * MINUTE)
     check_syntax = [sys.executable, "cmake/clang_syntax.py", "build/dev"]

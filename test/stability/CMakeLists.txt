@@ -11,6 +11,6 @@ orbitmq_script_test(NAME stable_mqadmin_json LABEL e2e-long OWN_NETWORK
 orbitmq_script_test(NAME stable_console_api LABEL e2e-long PARALLEL
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/console_api_test.py")
 if(TARGET orbitmq)
-  orbitmq_script_test(NAME stable_sdk LABEL install PARALLEL TARGETS sdk orbitmq_testing rocketmq
+  orbitmq_script_test(NAME stable_sdk LABEL format PARALLEL TARGETS sdk orbitmq_testing rocketmq
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/sdk_test.py" "${PROJECT_BINARY_DIR}/lib")
 endif()
