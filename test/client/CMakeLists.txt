@@ -10,6 +10,7 @@ orbitmq_test(NAME client_test
     producer/outage_test.cc
     producer/producer_test.cc
     producer/transaction_test.cc
+    producer/waiting_sends_test.cc
     pull/pull_consumer_core_test.cc
     push/consumer_start_offset_test.cc
     push/consumer_commit_test.cc
