@@ -13,6 +13,9 @@
 namespace orbitmq::broker {
 namespace {
 
+// In place of a reader's fence, which the next run takes.
+constexpr int64_t kReadInLatestRun = -1;
+
 std::string FencesPathOf(const ReplicaDependencies& deps) {
   return store::PathOf(deps.options.Get()->store_path_root_dir, store::StoreFile::kProvisionalFences);
 }
@@ -56,17 +59,33 @@ void CarriedFences::Clear() {
 }
 
 OffsetFences::Earlier CarriedFences::Begin(OffsetFences::QueueEnds ends) {
+  OffsetFences::Earlier fences;
   {
     const MutexLock lock(mutex_);
-    if (Valid()) return {*state_.queue_fence_table, state_.offset_table};
-    if (EntryCountOf(ends) > kEntriesMax) return {std::move(ends)};
-    state_ = {.queue_fence_table = ends,
-              .queue_fences_until = deps_.env.clock().WallMillis() + kPeriod / Millis(1)};
-    entries_ = 0;
-    unsaved_ = true;
+    if (Valid()) {
+      FenceLatestReaders(ends);
+    } else {
+      if (EntryCountOf(ends) > kEntriesMax) return {std::move(ends)};
+      state_ = {.queue_fence_table = std::move(ends),
+                .queue_fences_until = deps_.env.clock().WallMillis() + kPeriod / Millis(1)};
+      entries_ = 0;
+      unsaved_ = true;
+    }
+    fences = {*state_.queue_fence_table, state_.offset_table};
   }
   SaveIfAllowed();
-  return {std::move(ends)};
+  return fences;
+}
+
+// The file may be part of a snapshot. Its readers must then keep these fences until they have read again.
+void CarriedFences::FenceLatestReaders(OffsetFences::QueueEnds& ends) {
+  for (auto& [name, queues] : state_.offset_table) {
+    for (auto& [id, fence] : queues) {
+      if (fence != kReadInLatestRun) continue;
+      fence = ends[std::string(SplitKey(name).topic)][id];
+      unsaved_ = true;
+    }
+  }
 }
 
 void CarriedFences::End() {
@@ -81,9 +100,10 @@ void CarriedFences::RecordReader(const OffsetKey& key) {
   {
     const MutexLock lock(mutex_);
     if (!Valid() || went_back_.contains(key.topic)) return;
-    if (!state_.offset_table[KeyText(key.group, key.topic)].try_emplace(key.queue_id).second) return;
+    const auto [entry, added] = state_.offset_table[KeyText(key.group, key.topic)].try_emplace(key.queue_id);
+    if (std::exchange(entry->second, kReadInLatestRun) == kReadInLatestRun) return;
     unsaved_ = true;
-    if (++entries_ > kEntriesMax) Clear();
+    if (added && ++entries_ > kEntriesMax) Clear();
   }
   SaveIfAllowed();
 }

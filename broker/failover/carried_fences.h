@@ -44,6 +44,7 @@ class CarriedFences final {
  private:
   // Beyond it, the fences are not carried, because each new entry rewrites the file.
   static constexpr size_t kEntriesMax = 20'000;
+  void FenceLatestReaders(OffsetFences::QueueEnds& ends) ORBITMQ_REQUIRES(mutex_);
   void RecordReader(const OffsetKey& key);
   void ForgetReaders(std::string_view topic);
   bool Valid() const ORBITMQ_REQUIRES(mutex_);

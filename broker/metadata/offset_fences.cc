@@ -157,8 +157,8 @@ void OffsetFences::BeginServing(store::MessageStore& store, Log log,
     }
     for (const auto& [name, queues] : earlier.readers) {
       const auto [topic, group] = SplitKey(name);
-      for (const auto& [id, unused] : queues)
-        ends[KeyOf(Fact::kFence, {group, topic, id})] = present[std::string(topic)][id];
+      for (const auto& [id, end] : queues)
+        ends[KeyOf(Fact::kFence, {group, topic, id})] = std::min(end, present[std::string(topic)][id]);
     }
     const MutexLock lock(mutex_);
     facts_ = std::move(ends);

@@ -70,7 +70,7 @@ class OffsetFences final {
   // from the queue since.
   struct Earlier {
     QueueEnds ends;
-    std::map<std::string, proto::QueueOffsetMap> readers{};  // By "topic@group"; without values.
+    std::map<std::string, proto::QueueOffsetMap> readers{};  // Later fences, by "topic@group".
   };
   // `carry` may be empty. It gets the present ends, and returns the fences that apply instead.
   void BeginServing(store::MessageStore& store, Log log, const std::function<Earlier(QueueEnds)>& carry);

@@ -195,7 +195,7 @@ if(ORBITMQ_SANITIZE)
   set(delivery_seeds 1..4)
 endif()
 orbitmq_script_test(NAME sim_delivery LABEL sim PARALLEL TIMEOUT 1200 TARGETS orbitmq_sim_run
-  COMMAND orbitmq_sim_run --delivery --seeds ${delivery_seeds})
+  COMMAND orbitmq_sim_run --delivery --seeds ${delivery_seeds} --more-seeds 31439)
 orbitmq_script_test(NAME sim_deterministic LABEL sim PARALLEL TIMEOUT 600 TARGETS orbitmq_sim_run
   COMMAND orbitmq_sim_run --seed 3 --repeat)
 orbitmq_script_test(NAME sim_seed_campaign LABEL sim PARALLEL TARGETS orbitmq_sim_run

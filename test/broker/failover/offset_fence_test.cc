@@ -427,7 +427,9 @@ TEST_F(ProvisionalFenceTest, EmptyDirectory_RestartsAfterTheGroupHasRead_Repeats
   EXPECT_EQ(PushedFrom(0, {}, 15), 0);
   Run(Millis(100));
   RestartAtLevel3();
+  SendTo(0, 10);
   RestartAtLevel3();
+  EXPECT_EQ(PushedFrom(25), 20) << "the file of fences may have come back with a snapshot";
   EXPECT_EQ(PushedFrom(15), 15);
 }
 
