@@ -23,7 +23,7 @@ int main(int argc, char** argv) {
       message.body = std::string(order) + " " + step;
       orbitmq::SendOptions send_options;
       send_options.sharding_key = order;  // Same key, same queue, as long as the queue count does not change.
-      // Unless the producer is `ordered`, send synchronously, or the next step could overtake a retry.
+      // With SendAsync, only an `ordered` producer would hold back the next step if this one fails.
       const auto sent = producer->Send(std::move(message), send_options);
       if (!sent.ok()) {
         std::fprintf(stderr, "%s %s: %s\n", order, step, sent.status().ToString().c_str());

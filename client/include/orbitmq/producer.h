@@ -133,8 +133,8 @@ struct ProducerOptions {
   // `message_bytes_max` also limits it.
   size_t batch_bytes_max = size_t{256} << 10;
 
-  // Whether sends with the same topic and SendOptions::sharding_key are stored, and their callbacks called,
-  // in call order, despite throttling, retries and failovers. Sends without a sharding key are not ordered.
+  // Whether a failed send stops the later ones with its topic and SendOptions::sharding_key. A key's sends
+  // are then stored, and their callbacks called, in call order even through failovers and unknown outcomes.
   //
   // A key has one request in flight, which carries its backlog. A send's timeout starts when the earlier
   // sends of its key have completed, also for a blocking send. The producer retries until the timeout if
@@ -154,9 +154,9 @@ struct ProducerOptions {
   // key are spread evenly over the queues. The blocking sends of several threads share requests only with
   // each other, and never wait for that.
   //
-  // A message is sent alone if it has a property that brokers act on, or may already be stored
-  // (Message::resend_token). To Apache's brokers, so is a blocking send, and a message that is compressed or
-  // delayed or has a priority or a lite topic.
+  // A message is sent alone if a name in Message::properties starts with `_`, `INNER_` or `TIMER_`, or if it
+  // may already be stored (Message::resend_token). To Apache's brokers, so is a blocking send, and a message
+  // that is compressed or delayed or has a priority or a lite topic.
   //
   // Each callback receives its own result. If a broker rejects a batch, the producer splits it, so that only
   // the offending message fails.
@@ -186,7 +186,7 @@ struct SendOptions {
   // If set, the message is sent to this queue only.
   std::optional<MessageQueue> queue{};
 
-  // If not empty, selects the queue by hash. Messages with equal keys go to the same queue as long as the
+  // If not empty, selects the queue by hash. Equal keys go to one queue, in call order, as long as the
   // topic's queue count does not change. The mapping matches Java's `SelectMessageQueueByHash`.
   std::string sharding_key{};
 
@@ -199,7 +199,7 @@ struct SendOutcome : Result<SendResult> {
   // Wraps `result`, with no messages.
   SendOutcome(Result<SendResult> result) : Result(std::move(result)) {}  // NOLINT: implicit by design
 
-  // If the send failed, its message or all messages of its batch, including any changes by send hooks. Empty
+  // If the send failed, its message or those of its explicit batch, with any changes by send hooks. Empty
   // if the send succeeded. They keep their ids (Message::resend_token), so sending them again within the
   // topic's `dedup.window` stores no duplicate. Without a window, check Status::persisted() first.
   std::vector<Message> messages{};
