@@ -23,6 +23,10 @@ size_t KeyBitOf(const SendRecord& send) {
   return send.key_hash ? (static_cast<uint32_t>(*send.key_hash) * kGoldenRatio >> 16) % KeySet().size() : 0;
 }
 
+bool IsKeyInFlight(const SendRecord& send, const SendLane& lane) {
+  return send.key != nullptr ? send.key->request != nullptr : lane.keys_in_flight[KeyBitOf(send)];
+}
+
 // `mixes` tells whether the broker takes mixed batches.
 bool Shares(const SendRecord& send, bool mixes) {
   return send.sharing == Sharing::kAnyBroker || (send.sharing != Sharing::kNone && mixes);
@@ -52,8 +56,14 @@ MonoTime BatchFormer::ReadyAt(const SendLane& lane, const Path& path, MonoTime n
   if (first.blocking) return now;
   if (!path.link.window.has_room()) return kNever;
   const size_t batches = lane.spreads ? path.queue_count : 1;
-  if (!Shares(first, path.takes_mixed_batches) || first.serial < lane.flush_before ||
-      lane.sends.bytes() >= batches * BatchBytesMax(lane, path.link) || (lane.spreads && round_requests_ > 0))
+  if (!Shares(first, path.takes_mixed_batches)) return now;
+  // The batch would end at such a send. Its own keys would then cut the next one short, and so on.
+  if (lane.queue && path.link.window.requests() > 0 &&
+      lane.sends.AnyWithin(BatchBytesMax(lane, path.link),
+                           [&lane](const SendRecord& send) { return IsKeyInFlight(send, lane); }))
+    return kNever;
+  if (first.serial < lane.flush_before || lane.sends.bytes() >= batches * BatchBytesMax(lane, path.link) ||
+      (lane.spreads && round_requests_ > 0))
     return now;
   if (now < first.admitted + options_.batch_linger) return first.admitted + options_.batch_linger;
   // Full batches of other lanes could otherwise keep the link busy indefinitely.

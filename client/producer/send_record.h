@@ -142,6 +142,19 @@ class RecordQueue final {
     }
   }
 
+  // Looks only at the first sends, which together have at most `bytes_max`.
+  template <class Predicate>
+  bool AnyWithin(size_t bytes_max, Predicate matches) const {
+    size_t bytes = 0;
+    for (const Chunk& chunk : chunks_) {
+      for (size_t i = chunk.popped; i < chunk.records.size(); ++i) {
+        if ((bytes += chunk.records[i].bytes) > bytes_max) return false;
+        if (matches(chunk.records[i])) return true;
+      }
+    }
+    return false;
+  }
+
   // Encodes `entry` as that of `send`. It leaves out a body that the details have.
   void Push(SendRecord&& send, const BatchEntry& entry);
   // These two copy the entries.

@@ -108,8 +108,8 @@ struct Message {
   //
   // The name acts as the send's sharding key, also for ProducerOptions::ordered, but selects the same queue
   // as in the gRPC clients. It cannot be combined with a delay, a priority, light message queues or
-  // SendOptions that select a queue, or set in a batch, a transaction or a reply. The message bypasses
-  // automatic batching.
+  // SendOptions that select a queue, or set in a transaction, a reply, or a message that is passed to
+  // Producer::SendBatch().
   std::string lite_topic{};
 
   // Compares all fields except `resend_token`.

@@ -302,6 +302,22 @@ TEST_F(AccumulatorTest, ShardingKey_UnderAQuota_KeepsItsOrder_AndPassesAFailedSe
   ExpectStoredInOrder();
 }
 
+TEST_F(AccumulatorTest, FewKeysInOverlappingRequests_TheirBacklogLeavesInFullBatches) {
+  Open();
+  network_.SetLatency(kClientIp, Millis(10));
+  config_.group = "ordered";
+  config_.ordered = true;
+  for (ProducerCore* producer : {producer_, &StartClient<ProducerCore>(config_)}) {
+    producer_ = producer;
+    ASSERT_TRUE(SendBlocking("k").ok());
+    outcomes_.clear();
+    for (int i = 0; i < 2000; ++i, Run(std::chrono::microseconds(200)))
+      PostNumbers(1, 10, {.sharding_key = StrCat(i % 8)});
+    Finish();
+    EXPECT_LT(RequestCount(), 100u);
+  }
+}
+
 TEST_F(AccumulatorTest, MixedSends_ShareARequest_AndEachIsTreatedAsASingleSend) {
   config_.compression = BodyCompression::kZlib;
   config_.batch_linger = Millis(10);
