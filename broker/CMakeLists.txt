@@ -12,6 +12,7 @@ orbitmq_module(NAME broker_config
     config/resolve_options.cc
     config/restart_check.cc
     config/retention_options.cc
+    config/topic_rules.cc
   DEPS restart s3 remoting protocol store common)
 
 orbitmq_module(NAME broker

@@ -11,6 +11,7 @@
 #include "broker/admin/table_page.h"
 #include "broker/admin/topic_retention_sync.h"
 #include "broker/config/attributes.h"
+#include "broker/config/topic_rules.h"
 #include "broker/lite/lite_lag.h"
 #include "broker/metadata/derived_topics.h"
 #include "common/base/strings.h"
@@ -28,28 +29,7 @@ namespace orbitmq::broker {
 using proto::ResponseCode;
 
 bool TopicAdmin::IsSystem(std::string_view topic) const {
-  return IsSystemTopic(topic) || topic == deps_.identity.cluster || topic == deps_.identity.name ||
-         topic == ReplyTopic(deps_.identity.cluster);
-}
-
-Status TopicAdmin::CheckTopicConfig(const proto::TopicConfig& config) const {
-  if (Status valid = CheckTopicName(config.topic_name); !valid.ok()) return valid;
-  if (IsSystem(config.topic_name)) {
-    return Status(StatusCode::kInvalidArgument,
-                  StrCat("The topic[", config.topic_name, "] is conflict with system topic."));
-  }
-  for (const auto& [name, count] :
-       {std::pair<std::string_view, int32_t>("readQueueNums", config.read_queue_nums),
-        {"writeQueueNums", config.write_queue_nums}}) {
-    if (count < 0 || count > limits::kQueuesPerTopicMax) {
-      return Status(StatusCode::kInvalidArgument,
-                    StrCat(name, " ", count, " is not in 0..", limits::kQueuesPerTopicMax));
-    }
-  }
-  if (!perm::Valid(config.perm)) {
-    return Status(StatusCode::kInvalidArgument, StrCat("perm ", config.perm, " is not in 0..7"));
-  }
-  return {};
+  return IsSystemTopicOf({deps_.identity.cluster, deps_.identity.name}, topic);
 }
 
 void TopicAdmin::DeleteQueues(const std::string& topic, Completion<Done> done) {
@@ -147,7 +127,8 @@ void TopicAdmin::PrepareUpdate(proto::TopicsWithConsumers topics, net::ServerReq
   std::vector<std::string> added;
   std::vector<std::string> unknown;  // Added topics whose consumers the sender has not looked up.
   for (const proto::TopicConfig& config : topics.topic_config_list) {
-    if (Status checked = CheckTopicConfig(config); !checked.ok()) {
+    if (Status checked = CheckTopicConfig({deps_.identity.cluster, deps_.identity.name}, config);
+        !checked.ok()) {
       return ReplyError(request, ResponseCode::kInvalidParameter, std::string(checked.text()));
     }
     const std::string& name = config.topic_name;

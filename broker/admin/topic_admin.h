@@ -76,7 +76,6 @@ class TopicAdmin final {
 
  private:
   bool IsSystem(std::string_view topic) const;
-  Status CheckTopicConfig(const proto::TopicConfig& config) const;
   // Changes a topic on behalf of `request`, or responds with an error and returns false.
   bool UpdateOrReply(const proto::TopicConfig& config, std::string_view attribute_changes,
                      net::ServerRequest& request);

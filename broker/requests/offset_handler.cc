@@ -179,9 +179,7 @@ void OffsetHandler::Update(net::ServerRequest request) {
                       StrCat("queueId ", header->queue_id, " is illegal: topic ", header->topic, " has ",
                              topic->config.read_queue_nums, " read queues"));
   }
-  const OffsetKey key = OffsetKeyOfCommit(*header);
-  if (deps_.options.Get()->use_server_side_reset_offset && deps_.offsets.ResetPending(key) &&
-      deps_.offsets.Query(key) != header->commit_offset) {
+  if (ContradictsReset(*header) && !request.command().Ext(net::kByOperatorField)) {
     return ReplyOk(request, "Offset has been previously reset");
   }
   if (header->commit_offset < 0) {
@@ -205,8 +203,17 @@ void OffsetHandler::Update(net::ServerRequest request) {
                              }});
 }
 
+bool OffsetHandler::ContradictsReset(const CommitHeader& header) const {
+  const OffsetKey key = OffsetKeyOfCommit(header);
+  return deps_.options.Get()->use_server_side_reset_offset && deps_.offsets.ResetPending(key) &&
+         deps_.offsets.Query(key) != header.commit_offset;
+}
+
 Status OffsetHandler::Commit(const net::ServerRequest& request, const CommitHeader& header) {
   const OffsetKey key = OffsetKeyOfCommit(header);
+  // An operator's later decision replaces a reset that no consumer has followed.
+  if (request.command().Ext(net::kByOperatorField) && ContradictsReset(header))
+    return deps_.offsets.Reset(key, header.commit_offset, request.holder());
   // Another broker may forward a stale commit that the consumer has long since superseded.
   const bool forwarded = (request.command().flag & proto::kFlagForwarded) != 0;
   if (forwarded && deps_.offsets.Query(key) > header.commit_offset) {

@@ -71,6 +71,7 @@ class OffsetHandler final {
   void ReplyWithStart(PendingQuery query, FirstOffsets::Start start);
   void ReplyWithOffset(net::ServerRequest request, const OffsetKey& key, int64_t offset,
                        net::Response response);
+  bool ContradictsReset(const CommitHeader& header) const;
   Status Commit(const net::ServerRequest& request, const CommitHeader& header);
   void ReplyToCommit(net::ServerRequest request, const OffsetKey& key, const Status& committed);
 

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstring>
-#include <functional>
-#include <numeric>
 
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
@@ -22,8 +20,7 @@ thread_local char latest_error[2048];
 void CopyText(std::string_view text, std::span<char> out) noexcept {
   size_t size = 0;
   // Every send copies its id.
-  if (std::reduce(text.begin(), text.end(), uint8_t{0}, std::bit_or<uint8_t>()) < 0x80)
-    size = text.copy(out.data(), out.size() - 1);
+  if (text.size() < out.size() && IsUtf8(text)) size = text.copy(out.data(), text.size());
   while (size < text.size()) {
     const Utf8Char next = DecodeUtf8(text.substr(size));
     if (size + next.bytes >= out.size()) break;

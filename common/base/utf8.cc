@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/base/utf8.h"
 
+#include <functional>
+#include <numeric>
+
 namespace orbitmq {
 namespace {
 
@@ -50,6 +53,8 @@ Utf8Char DecodeUtf8(std::string_view text) {
 }
 
 bool IsUtf8(std::string_view text) {
+  // Most text is ASCII, and this test is vectorized.
+  if (std::reduce(text.begin(), text.end(), uint8_t{0}, std::bit_or<uint8_t>()) < 0x80) return true;
   while (!text.empty()) {
     const Utf8Char decoded = DecodeUtf8(text);
     if (!decoded.valid) return false;

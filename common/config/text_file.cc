@@ -2,8 +2,6 @@
 #include "common/config/text_file.h"
 
 #include <algorithm>
-#include <functional>
-#include <numeric>
 
 #include "common/base/strings.h"
 #include "common/base/utf8.h"
@@ -29,8 +27,7 @@ Result<std::string_view> CleanLine(std::string_view line, std::string_view comme
     return UnreadableText("the text is UTF-16; save it as UTF-8");
   if (line.starts_with(kUtf8Mark)) line.remove_prefix(kUtf8Mark.size());
   if (line.ends_with('\r')) line.remove_suffix(1);
-  const bool ascii = std::reduce(line.begin(), line.end(), uint8_t{0}, std::bit_or<uint8_t>()) < 0x80;
-  if (ascii || IsUtf8(line.substr(0, CommentStart(line, comment_marks)))) return line;
+  if (IsUtf8(line) || IsUtf8(line.substr(0, CommentStart(line, comment_marks)))) return line;
   return UnreadableText("the text is not valid UTF-8; save it as UTF-8");
 }
 

@@ -247,6 +247,7 @@ def preview_fails_where_the_change_does(fixture):
         ("range", *one_queue, "-q", 0, "-o", 999),
         ("Missing", "purgeTopic", "-t", "Missing"),
         ("system topic", "deleteTopic", "-t", "TBW102"),
+        ("system topic", "updateTopic", "-t", "DefaultCluster"),
     ):
         for mode in (["--dry-run"], []):
             done = fixture.call(*command, *mode, input="m\n")

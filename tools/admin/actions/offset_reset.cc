@@ -28,15 +28,6 @@ Status CloneAt(Cluster& cluster, const Endpoint& broker, const std::string& name
     const int64_t offset = entry.second.committed();
     const auto commit = [&] { return client::CommitOffsetAt(cluster.admin(), broker, to, queue, offset); };
     if (Status s = cluster.Apply(DescribeCommit(to, queue, offset), broker, commit); !s.ok()) return s;
-    if (cluster.dry_run()) continue;
-    // After a reset that no consumer has followed, the broker ignores commits. Only a new reset replaces it.
-    const proto::GetConsumeStatsRequestHeader query{.consumer_group = to, .topic = queue.topic};
-    auto now = cluster.admin().Call(&net::AdminStub::GetConsumeStats, broker, query);
-    if (!now.ok() || !now->offset_table.contains(queue) || now->offset_table[queue].committed() == offset)
-      continue;
-    if (Status s = SetQueueOffset(cluster, {.group = to, .topic = queue.topic}, broker, queue, offset);
-        !s.ok())
-      return s;
   }
   return {};
 }

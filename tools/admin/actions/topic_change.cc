@@ -205,12 +205,6 @@ bool MayExist(Cluster& cluster, const std::vector<Endpoint>& masters, const Topi
          std::ranges::any_of(admin.CallAll(&net::AdminStub::FindTopic, masters, target.topic), has_topic);
 }
 
-// What a broker checks before it purges or deletes a topic.
-Status PrecheckRemoval(Cluster& cluster, const std::string& topic) {
-  if (!cluster.dry_run() || !IsSystemTopic(topic)) return {};
-  return {StatusCode::kFailedPrecondition, StrCat(topic, " is a system topic")};
-}
-
 }  // namespace
 
 ChangePreview PreviewTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters,
@@ -370,7 +364,7 @@ Status DeleteRoutes(Cluster& cluster, const TopicInCluster& target) {
 Status ApplyTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters,
                           const TopicInCluster& target) {
   const std::string& topic = target.topic;
-  if (Status valid = PrecheckRemoval(cluster, topic); !valid.ok()) return valid;
+  if (Status valid = PrecheckRemoval(cluster, masters, topic); !valid.ok()) return valid;
   // The requests are sent even so: they also remove leftover queues, and may be denied.
   const bool existed = MayExist(cluster, masters, target);
   const auto report = [&](const std::string& from) {
@@ -392,7 +386,7 @@ Status ApplyTopicDeletion(Cluster& cluster, const std::vector<Endpoint>& masters
 }
 
 Status ApplyTopicPurge(Cluster& cluster, const std::vector<Endpoint>& brokers, const std::string& topic) {
-  if (Status valid = PrecheckRemoval(cluster, topic); !valid.ok()) return valid;
+  if (Status valid = PrecheckRemoval(cluster, brokers, topic); !valid.ok()) return valid;
   for (const Endpoint& broker : cluster.dry_run() ? brokers : std::vector<Endpoint>()) {
     const auto known = cluster.admin().Call(&net::AdminStub::FindTopic, broker, topic);
     if (known.ok() && !*known && !IsLightQueue(topic))

@@ -3,11 +3,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <ranges>
 
 #include "broker/config/attributes.h"
 #include "broker/config/broker_options.h"
+#include "broker/config/topic_rules.h"
 #include "common/base/strings.h"
-#include "common/message/limits.h"
 #include "common/message/names.h"
 #include "remoting/access/user.h"
 #include "remoting/protocol/bodies/topics/topic_retention.h"
@@ -36,6 +37,17 @@ std::optional<proto::UserInfoList> UsersNamed(Cluster& cluster, const std::vecto
   return found.ok() ? std::optional(*std::move(found)) : std::nullopt;
 }
 
+// Without names if the NameServers do not list the broker.
+proto::BrokerData ReplicaGroupOf(Cluster& cluster, const Endpoint& broker) {
+  const auto view = cluster.View();
+  if (!view.ok()) return {};
+  const std::string address = cluster.AdvertisedAddressOf(broker).ToString();
+  for (const auto& [name, group] : view->broker_addr_table) {
+    if (std::ranges::contains(group.broker_addrs | std::views::values, address)) return group;
+  }
+  return {};
+}
+
 Status UnknownUser(std::string_view name) {
   return {StatusCode::kNotFound, StrCat("there is no user ", Printable(name))};
 }
@@ -45,19 +57,25 @@ Status UnknownUser(std::string_view name) {
 Status PrecheckTopic(Cluster& cluster, const Endpoint& broker, const proto::TopicConfig& topic,
                      const AttributeChanges& changes) {
   if (!PrechecksAt(cluster, broker)) return {};
-  if (Status valid = CheckTopicName(topic.topic_name); !valid.ok()) return AsRejection(valid);
-  if (IsSystemTopic(topic.topic_name))
-    return {StatusCode::kFailedPrecondition, StrCat(topic.topic_name, " is a system topic")};
-  if (std::max(topic.read_queue_nums, topic.write_queue_nums) > limits::kQueuesPerTopicMax) {
-    return {StatusCode::kFailedPrecondition,
-            StrCat("a topic can have at most ", limits::kQueuesPerTopicMax, " queues on a broker")};
-  }
+  const proto::BrokerData host = ReplicaGroupOf(cluster, broker);
+  if (Status valid = broker::CheckTopicConfig({host.cluster, host.broker_name}, topic); !valid.ok())
+    return AsRejection(valid);
   if (changes.empty()) return {};
   const auto known = cluster.admin().Call(&net::AdminStub::FindTopic, broker, topic.topic_name);
   if (!known.ok()) return {};
   broker::Attributes attributes = *known ? (*known)->attributes : broker::Attributes();
   return AsRejection(
       broker::ApplyTopicAttributeChanges(broker::AttributeChangesOf(changes), !*known, attributes));
+}
+
+Status PrecheckRemoval(Cluster& cluster, const std::vector<Endpoint>& brokers, const std::string& topic) {
+  if (!cluster.dry_run()) return {};
+  for (const Endpoint& broker : brokers) {
+    const proto::BrokerData host = ReplicaGroupOf(cluster, broker);
+    if (broker::IsSystemTopicOf({host.cluster, host.broker_name}, topic))
+      return {StatusCode::kFailedPrecondition, StrCat(topic, " is a system topic")};
+  }
+  return {};
 }
 
 Status PrecheckGroup(Cluster& cluster, const Endpoint& broker, const std::string& group,

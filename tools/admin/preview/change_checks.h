@@ -22,6 +22,9 @@ Status PrecheckTopic(Cluster& cluster, const Endpoint& broker, const proto::Topi
 Status PrecheckGroup(Cluster& cluster, const Endpoint& broker, const std::string& group,
                      const AttributeChanges& changes);
 
+// For a deletion or a purge.
+Status PrecheckRemoval(Cluster& cluster, const std::vector<Endpoint>& brokers, const std::string& topic);
+
 // For a change of the group's offsets.
 Status PrecheckGroupExists(Cluster& cluster, const Endpoint& broker, const std::string& group);
 Status PrecheckOffset(Cluster& cluster, const Endpoint& broker, const MessageQueue& queue, int64_t offset);
