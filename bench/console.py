@@ -28,8 +28,11 @@ from harness import wire
 from measure import standalone
 from scale import CREATE_GROUPS, call, commit_request, create_topics, run_all
 
+# A page asks for the names first, and then for their figures.
 LISTS = (
+    "/topics?sort=name&namesOnly=true",
     "/topics?sort=name",
+    "/groups?sort=name&namesOnly=true",
     "/groups?sort=name",
     "/topics?sort=messages&order=desc",
     "/groups?sort=lag&order=desc",

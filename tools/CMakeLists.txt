@@ -59,6 +59,7 @@ orbitmq_module(NAME admin COLD
     admin/client/admin_connection.cc
     admin/client/busy_retry_client.cc
     admin/client/cluster.cc
+    admin/client/denial_memory.cc
     admin/client/extension_call.cc
     admin/client/name_checks.cc
     admin/diagnose/access_findings.cc
@@ -72,6 +73,7 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/group_diagnosis.cc
     admin/diagnose/group_report.cc
     admin/diagnose/limit_findings.cc
+    admin/diagnose/member_reports.cc
     admin/diagnose/replica_findings.cc
     admin/diagnose/retention_findings.cc
     admin/diagnose/secret_findings.cc

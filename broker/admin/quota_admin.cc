@@ -38,7 +38,7 @@ void QuotaAdmin::Get(net::ServerRequest request) {
     if (const auto known = net::HeaderOrReply<proto::DataVersion>(request))
       ReplyBody(request, deps_.table.SnapshotIfNewerThan(*known));
   } else if (const auto header = net::HeaderOrReply<proto::GetQuotasRequestHeader>(request)) {
-    ReplyBody(request, proto::EncodeBody(deps_.ledger.List(header->throttled_group)));
+    ReplyBody(request, proto::EncodeBody(deps_.ledger.List(*header)));
   }
 }
 

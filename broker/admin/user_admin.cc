@@ -68,7 +68,7 @@ void UserAdmin::Serve(net::ServerRequest request) {
       return ReplyError(request, ResponseCodeOf(body.status()), std::string(body.status().text()));
     }
     case proto::RequestCode::kGetAuditLog:
-      return ServeAuditLog(std::move(request));
+      return net::ServeAuditLog(deps_.files, AuditLogPath(*deps_.options.Get()), std::move(request));
     default:
       break;
   }
@@ -76,17 +76,6 @@ void UserAdmin::Serve(net::ServerRequest request) {
     const Result<EntryChange> change = PlanChange(command);
     return change.ok() ? change : change.status().WithWireCode(ResponseCodeOf(change.status()));
   });
-}
-
-void UserAdmin::ServeAuditLog(net::ServerRequest request) const {
-  const auto header = net::HeaderOrReply<proto::AuditLogRequestHeader>(request);
-  if (!header) return;
-  const int64_t before = header->before.value_or(INT64_MAX);
-  if (before < 0) return ReplyBadRequest(request, {StatusCode::kInvalidArgument, "before is negative"});
-  const auto page =
-      net::ReadAuditLog(deps_.files, AuditLogPath(*deps_.options.Get()), static_cast<uint64_t>(before));
-  if (!page.ok()) return ReplyError(request, proto::ResponseCode::kSystemError, page.status().ToString());
-  ReplyBody(request, proto::EncodeBody(*page));
 }
 
 Result<EntryChange> UserAdmin::PlanChange(const proto::CommandView& request) {

@@ -40,7 +40,6 @@ class UserAdmin final {
   Result<EntryChange> DeleteAcl(const proto::CommandView& request);
   // Returns the response body, which is empty if nothing was found.
   Result<std::string> Query(const proto::CommandView& request) const;
-  void ServeAuditLog(net::ServerRequest request) const;
   Result<UserRef> FindSubject(std::string_view subject) const;
   proto::UserInfo InfoOf(const User& user) const;
 

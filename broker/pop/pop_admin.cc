@@ -61,6 +61,10 @@ class DeliveryLister final {
         if (*query_.offset < offsets.begin || *query_.offset >= end) continue;
         offsets = {*query_.offset, *query_.offset + 1};
       }
+      const auto order = std::tie(run.message.pop_ms, key.topic, key.queue_id) <=>
+                         std::tie(query_.from_pop_time, query_.from_topic, query_.from_queue_id);
+      if (order == 0) offsets.begin = std::max(offsets.begin, query_.from_offset);
+      if (order < 0 || offsets.begin >= offsets.end) continue;
       if (Matches(run.message)) matches_.push_back({&queue, &run.message, offsets});
     }
   }
@@ -69,7 +73,8 @@ class DeliveryLister final {
     const auto count_max = static_cast<size_t>(query_.max_count);
     const auto sorted = static_cast<std::ptrdiff_t>(std::min(count_max, matches_.size()));
     std::ranges::partial_sort(matches_, matches_.begin() + sorted, {}, [](const Match& match) {
-      return std::tuple(match.message->pop_ms, match.queue->id, match.offsets.begin);
+      const QueueKey& key = match.queue->queue;
+      return std::tie(match.message->pop_ms, key.topic, key.queue_id, match.offsets.begin);
     });
     proto::InFlightDeliveryList list;
     for (const Match& match : matches_) {

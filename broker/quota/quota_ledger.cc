@@ -31,6 +31,14 @@ size_t MessageLimitOf(QuotaLedger::Activity activity) {
   return activity == QuotaLedger::Activity::kSend ? proto::kSendMessagesLimit : proto::kConsumeMessagesLimit;
 }
 
+// The groups or topics that a quota has recently affected, and when it last did.
+using RecentNames = std::map<std::string, MonoTime, std::less<>>;
+
+void RememberName(RecentNames& names, std::string_view name, MonoTime now) {
+  if (name.empty() || name.size() > kThrottledGroupBytesMax) return;
+  if (names.size() < kThrottledGroupsMax || names.contains(name)) names[std::string(name)] = now;
+}
+
 }  // namespace
 
 struct QuotaLedger::Account {
@@ -44,7 +52,8 @@ struct QuotaLedger::Account {
   std::array<int64_t, kConnectionsLimit> unsampled{};
   MonoTime refilled_at{};
   std::set<uint64_t> peers;
-  std::map<std::string, MonoTime, std::less<>> throttled_groups;
+  RecentNames throttled_groups;
+  RecentNames rejected_topics;
 
   int64_t limit(size_t index) const { return status.quota.limits.*kQuotaLimits[index].value; }
   void Refill(MonoTime now) {
@@ -140,7 +149,7 @@ QuotaLedger::Admission QuotaLedger::Admit(const Request& request) {
     if (has_connections && request.peer_id && !account->peers.contains(*request.peer_id)) {
       const int64_t connections_max = account->limit(kConnectionsLimit);
       if (connections_max != 0 && std::ssize(account->peers) >= connections_max)
-        return {{}, Reject({account.get(), kConnectionsLimit, {}}, group), proto::kQuotaDelayMax};
+        return {{}, Reject({account.get(), kConnectionsLimit, {}}, request), proto::kQuotaDelayMax};
       joining.push_back(account);
     }
     if (request.activity != Activity::kHeartbeat && kind != static_cast<size_t>(proto::QuotaKind::kAddress))
@@ -154,7 +163,7 @@ QuotaLedger::Admission QuotaLedger::Admit(const Request& request) {
   admission.ticket.group = group.substr(0, kThrottledGroupBytesMax);
   const Duration debt_max = request.for_consumer ? kConsumerDebtMax : Duration(proto::kQuotaDelayMax);
   if (const Debt debt = LargestDebt(admission.ticket); debt.repaid_in > debt_max) {
-    return {{}, Reject(debt, group), std::min<Duration>(debt.repaid_in - debt_max, proto::kQuotaDelayMax)};
+    return {{}, Reject(debt, request), std::min<Duration>(debt.repaid_in - debt_max, proto::kQuotaDelayMax)};
   }
   Charge(admission.ticket, request.cost);
   return admission;
@@ -221,13 +230,14 @@ void QuotaLedger::Record(proto::QuotaValues proto::QuotaStatus::*counters, const
     if (const auto fallback = accounts.find(proto::kDefaultQuotaName); fallback != accounts.end())
       ++(fallback->second->status.*counters.*kQuotaLimits[debt.limit].value);
   }
-  if (group.empty() || group.size() > kThrottledGroupBytesMax) return;
-  if (account.throttled_groups.size() < kThrottledGroupsMax || account.throttled_groups.contains(group))
-    account.throttled_groups[std::string(group)] = clock_.Monotonic();
+  RememberName(account.throttled_groups, group, clock_.Monotonic());
 }
 
-std::string QuotaLedger::Reject(const Debt& debt, std::string_view group) {
-  Record(&proto::QuotaStatus::rejected, debt, group);
+std::string QuotaLedger::Reject(const Debt& debt, const Request& request) {
+  const auto name_of = [&request](proto::QuotaKind kind) { return request.names[static_cast<size_t>(kind)]; };
+  Record(&proto::QuotaStatus::rejected, debt, name_of(proto::QuotaKind::kGroup));
+  if (request.activity == Activity::kSend)
+    RememberName(debt.account->rejected_topics, name_of(proto::QuotaKind::kTopic), clock_.Monotonic());
   const proto::Quota& quota = debt.account->status.quota;
   return StrCat("[QUOTA]", quota.kind, " ", quota.name, " has exceeded its quota of ",
                 debt.account->limit(debt.limit), " ", kQuotaLimits[debt.limit].unit,
@@ -270,9 +280,12 @@ void QuotaLedger::Sample() {
     for (auto it = accounts.begin(); it != accounts.end();) {
       Account& account = *it->second;
       account.Refill(now);
-      std::erase_if(account.throttled_groups,
-                    [now](const auto& entry) { return now - entry.second > kThrottledGroupMemory; });
-      bool idle = account.peers.empty() && account.throttled_groups.empty() && it->second.use_count() == 1;
+      bool idle = account.peers.empty() && it->second.use_count() == 1;
+      for (RecentNames* names : {&account.throttled_groups, &account.rejected_topics}) {
+        std::erase_if(*names,
+                      [now](const auto& entry) { return now - entry.second > kThrottledGroupMemory; });
+        idle = idle && names->empty();
+      }
       for (size_t i = 0; i < account.spent.size(); ++i) {
         const int64_t amount = std::max<int64_t>(std::exchange(account.unsampled[i], 0), 0);
         account.status.used.*kQuotaLimits[i].value = std::llround(static_cast<double>(amount) / elapsed);
@@ -283,13 +296,15 @@ void QuotaLedger::Sample() {
   }
 }
 
-proto::QuotaStatusList QuotaLedger::List(std::string_view throttled_group) const {
+proto::QuotaStatusList QuotaLedger::List(const proto::GetQuotasRequestHeader& filter) const {
+  const auto& [throttled_group, rejected_topic] = filter;
   proto::QuotaStatusList list;
   size_t inherited_count = 0;
   const MutexLock lock(mutex_);
   for (const auto& accounts : accounts_) {
     for (const auto& [name, account] : accounts) {
       if (!throttled_group.empty() && !account->throttled_groups.contains(throttled_group)) continue;
+      if (!rejected_topic.empty() && !account->rejected_topics.contains(rejected_topic)) continue;
       if (account->status.inherited && ++inherited_count > kInheritedQuotasListedMax) {
         ++list.omitted;
         continue;

@@ -79,8 +79,7 @@ class QuotaLedger final {
 
   // Measures the rates and forgets idle accounts. Call it about once per second.
   void Sample();
-  // If `throttled_group` is not empty, lists only the quotas that have throttled it in the last minute.
-  proto::QuotaStatusList List(std::string_view throttled_group) const;
+  proto::QuotaStatusList List(const proto::GetQuotasRequestHeader& filter) const;
   void AddMetrics(Exposition& scrape, const MetricLabels& node) const;
 
  private:
@@ -96,7 +95,7 @@ class QuotaLedger final {
   void Charge(const Ticket& ticket, Cost cost) ORBITMQ_REQUIRES(mutex_);
   void Record(proto::QuotaValues proto::QuotaStatus::*counters, const Debt& debt, std::string_view group)
       ORBITMQ_REQUIRES(mutex_);
-  std::string Reject(const Debt& debt, std::string_view group) ORBITMQ_REQUIRES(mutex_);
+  std::string Reject(const Debt& debt, const Request& request) ORBITMQ_REQUIRES(mutex_);
   std::optional<MonoTime> DelayLocked(Duration delay) ORBITMQ_REQUIRES(mutex_);
 
   const Clock& clock_;

@@ -166,6 +166,7 @@ Status TimerListing::AddIfPending(const TimerEntry& entry, const MessageView& re
                           .durable = record.log_offset < DurableEnd(),
                           .keys = text(property::kKeys),
                           .msg_id = text(property::kUniqueKey),
+                          .queue_offset = entry.offset,
                           .recall_handle = EncodeRecallHandle(
                               {to->topic, service_.identity.name, due_ms, text(property::kUniqueKey)}),
                           .tags = text(property::kTags),

@@ -394,9 +394,12 @@ void TransactionRequests::List(net::ServerRequest request) {
   for (const auto& [offset, half] : open_.all()) {
     if (!header->producer_group.empty() && half.context->group != header->producer_group) continue;
     ++list.count_by_topic[half.context->topic];
-    if (++list.count > kListedMax && !with_id.contains(offset)) continue;
+    ++list.count;
+    if (offset < header->from_offset) continue;
+    if (std::ssize(list.transactions) >= kListedMax && !with_id.contains(offset)) continue;
     proto::OpenTransactionEntry& info = list.transactions.emplace_back();
-    info.age_ms = ToEpochMillis(deps_.env.clock().Wall()) - ToEpochMillis(half.stored);
+    info.stored_ms = ToEpochMillis(half.stored);
+    info.age_ms = ToEpochMillis(deps_.env.clock().Wall()) - info.stored_ms;
     info.last_check = NameOf(half.last_check);
     info.check_count = half.check_count;
     info.commit_log_offset = half.log_offset.value;

@@ -243,6 +243,12 @@ void PushConsumerCore::Describe(proto::ConsumerRunningInfo& info) {
   info.properties["consumeMessageBatchMaxSize"] = StrCat(options_.consume_batch_size);
   info.properties["maxReconsumeTimes"] = StrCat(options_.reconsume_times_max);
   if (pop_) pop_->Describe(info);
+  const ConsumeTaskPtr call = pool_ ? pool_->OldestCall() : nullptr;
+  if (!call) return;
+  const ReceivedMessage& message = call->messages.front();
+  const Duration running = instance_->Now() - MonoTime(Duration(call->started_ns.load()));
+  info.longest_call = {message.queue(), std::string(message.message_id()), message.queue_offset(),
+                       running / Millis(1)};
 }
 
 void PushConsumerCore::AddStatistics(ConsumerStatistics& statistics) {

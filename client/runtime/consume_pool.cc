@@ -521,21 +521,26 @@ void ConsumePool::Join(Duration period, const std::function<void(const ConsumeTa
   ORBITMQ_DCHECK(!InListener(), "the listener would wait for itself");
   State& state = *state_;
   for (;;) {
-    ConsumeTaskPtr first;
     {
       const MutexLock lock(state.mutex);
       ORBITMQ_DCHECK(!state.scheduling, "Join requires StopScheduling");
       const auto quiet = [&state]() ORBITMQ_REQUIRES(state.mutex) { return state.Quiet(); };
       if (state.quiesced.WaitFor(state.mutex, period, quiet)) break;
-      for (const Worker* worker : state.active_workers) {
-        const ConsumeTask* task = worker->running_task.load(std::memory_order_acquire);
-        if (task == nullptr || (first && first->started_ns < task->started_ns)) continue;
-        first = ConsumeTaskPtr(worker->batch, const_cast<ConsumeTask*>(task));
-      }
     }
-    if (first) still_waiting(*first);
+    if (const ConsumeTaskPtr first = OldestCall()) still_waiting(*first);
   }
   for (const auto& worker : threads_) worker->thread->Stop();
+}
+
+ConsumeTaskPtr ConsumePool::OldestCall() const {
+  ConsumeTaskPtr first;
+  const MutexLock lock(state_->mutex);
+  for (const Worker* worker : state_->active_workers) {
+    const ConsumeTask* task = worker->running_task.load(std::memory_order_acquire);
+    if (task == nullptr || task->started_ns == 0 || (first && first->started_ns < task->started_ns)) continue;
+    first = ConsumeTaskPtr(worker->batch, const_cast<ConsumeTask*>(task));
+  }
+  return first;
 }
 
 std::optional<ConsumePool::BlockedCalls> ConsumePool::FindBlockedCalls(Duration threshold) const {

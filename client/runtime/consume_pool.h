@@ -61,6 +61,8 @@ class ConsumePool final {
   // pool thread. While waiting, calls `still_waiting` every `period` with the oldest running call.
   void Join(Duration period, const std::function<void(const ConsumeTask&)>& still_waiting);
   // Describes long-running calls that block all others.
+  // The running call that started first, or null. Thread-safe.
+  ConsumeTaskPtr OldestCall() const;
   struct BlockedCalls {
     ConsumeTaskPtr first;  // The oldest running call.
     Duration running_for{0};

@@ -70,6 +70,7 @@ net::RequestTarget ClusterDirectory::TargetOf(const proto::CommandView& request)
     }
     case proto::RequestCode::kReconcileClusterTable:
       return {kClusters, {std::string(request.Ext("cluster").value_or(""))}};
+    case proto::RequestCode::kGetAuditLog:
     case proto::RequestCode::kUpdateControllerConfig:
     case proto::RequestCode::kRaiseFormatLevel:
       return {kClusters};

@@ -197,6 +197,8 @@ class ControllerProcess final : public Controller {
         &TableAuthority::Reconcile);
     add(from_server(RequestCode::kPollClusterList, kGet), directory_, &ClusterDirectory::Poll);
     add({RequestCode::kGetTableCopies, kGet}, access(), &net::ClusterAccess::ServeCopies);
+    add({RequestCode::kGetAuditLog, kGet, {}, net::Scope::kSuperUser}, access(),
+        &net::ClusterAccess::ServeAudit);
     add({RequestCode::kGetServerVersion, kGet}, *this, &ControllerProcess::GetVersion);
     add({RequestCode::kRaiseFormatLevel, kUpdate, {}, net::Scope::kSuperUser}, supervisor_,
         &Supervisor::RaiseFormatLevel);

@@ -12,6 +12,7 @@
 #include "remoting/access/limits.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/json/json.h"
+#include "remoting/rpc/replies.h"
 
 namespace orbitmq::net {
 
@@ -132,6 +133,8 @@ Status AuditLog::Append(const std::string& path, std::string_view lines, uint64_
   return {};
 }
 
+namespace {
+
 Result<proto::AuditLogPage> ReadAuditLog(FileSystem& files, const std::string& path, uint64_t before) {
   const auto file = files.Open(path, OpenMode::kReadOnly);
   // After a rotation, the file is missing until the next event.
@@ -153,6 +156,18 @@ Result<proto::AuditLogPage> ReadAuditLog(FileSystem& files, const std::string& p
   page.begin += pieces[first].data() - text.data();
   page.lines.assign(pieces.begin() + static_cast<std::ptrdiff_t>(first), pieces.end() - 1);
   return page;
+}
+
+}  // namespace
+
+void ServeAuditLog(FileSystem& files, const std::string& path, ServerRequest request) {
+  const auto header = HeaderOrReply<proto::AuditLogRequestHeader>(request);
+  if (!header) return;
+  const int64_t before = header->before.value_or(INT64_MAX);
+  if (before < 0) return ReplyBadRequest(request, {StatusCode::kInvalidArgument, "before is negative"});
+  const auto page = ReadAuditLog(files, path, static_cast<uint64_t>(before));
+  if (!page.ok()) return ReplyError(request, proto::ResponseCode::kSystemError, page.status().ToString());
+  ReplyBody(request, proto::EncodeBody(*page));
 }
 
 }  // namespace orbitmq::net

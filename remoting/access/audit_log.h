@@ -53,6 +53,7 @@ class AuditLog final {
   void RecordWhenAnswered(const RequestKind& kind, ServerRequest& request, const Principal* sender,
                           ChangeDescription change);
   void Record(Kind kind, const AuditEvent& event);
+  const std::string& path() const { return path_; }
 
  private:
   static constexpr size_t kCopiedKinds = 3;
@@ -77,8 +78,8 @@ class AuditLog final {
   CoalescedTask write_task_;
 };
 
-// Returns the last complete lines of the audit log at `path` that end at or before the byte offset `before`.
-// Blocks.
-Result<proto::AuditLogPage> ReadAuditLog(FileSystem& files, const std::string& path, uint64_t before);
+// Answers GET_AUDIT_LOG with the last complete lines of the log at `path` that end at or before the requested
+// byte offset. Blocks.
+void ServeAuditLog(FileSystem& files, const std::string& path, ServerRequest request);
 
 }  // namespace orbitmq::net

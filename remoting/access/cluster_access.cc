@@ -311,6 +311,14 @@ proto::TableCopies ClusterAccess::DescribeCopies() const {
   return tables;
 }
 
+void ClusterAccess::ServeAudit(ServerRequest request) const {
+  if (!options_.cluster_key) {
+    return ReplyError(request, proto::ResponseCode::kRequestCodeNotSupported,
+                      "reading the audit log needs access control");
+  }
+  ServeAuditLog(env_.files(), audit_->path(), std::move(request));
+}
+
 void ClusterAccess::ServeCopies(ServerRequest request) const {
   proto::TableCopies tables = DescribeCopies();
   std::erase_if(tables.copies, [&request](const proto::TableCopyStatus& copy) {

@@ -66,6 +66,8 @@ class ClusterAccess final {
 
   proto::TableCopies DescribeCopies() const;
   void ServeCopies(ServerRequest request) const;
+  // Blocks. Without a cluster key, nobody can be verified as a super user, so the log is not served.
+  void ServeAudit(ServerRequest request) const;
 
  private:
   class Sender;

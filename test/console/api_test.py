@@ -18,6 +18,7 @@ import zlib
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
+import diagnosis_api_cases
 import lite_api_cases
 import search_api_cases
 from api_client import OPERATIONS, Api, documented_parameters, path_of, succeeded
@@ -315,7 +316,8 @@ def jobs_report_outcomes_and_can_be_stopped(plain, _):
     job = api.call("POST", "/replica-groups/a/drain", 202, wait=True)["job"]
     eventually(lambda: api.call("POST", "/topics/ids/messages", 404, body="x"))
     api.call("DELETE", f"/jobs/{job}")
-    assert api.await_job(job)["result"]["safeToStop"] is False
+    stopped = api.await_job(job)
+    assert (stopped["state"], stopped["result"].get("safeToStop")) == ("cancelled", False), stopped
     api.call("DELETE", "/replica-groups/a/drain")
     api.get("/jobs/99", 404)
 
@@ -569,6 +571,7 @@ CASES = (
     *search_api_cases.CASES,
     timer_leads_only_to_its_own_message,
     jobs_report_outcomes_and_can_be_stopped,
+    *diagnosis_api_cases.CASES,
     hand_over_works_without_controllers,
     huge_compressed_body_stays_compressed,
     missing_broker_is_reported,

@@ -21,6 +21,7 @@ from selenium.webdriver import ActionChains, Keys
 sys.path.insert(1, f"{sys.path[0]}/..")
 
 import health_cases
+import list_cases
 import lite_cases
 from browser import Browser, eventually, fetch_axe
 from harness import Sandbox, isolate, lite, run_in_order, wire
@@ -173,6 +174,7 @@ def messages_are_sent_tailed_filtered_and_resent(site):
             "Keys": "key-1",
             "Properties": '{"weight":"31"}',
         },
+        result=["Its id is"],
     )
     browser.expect("12345678901234567890")
     site.expect("weight=31", "printMsg", "-t", "scratch")
@@ -187,8 +189,8 @@ def messages_are_sent_tailed_filtered_and_resent(site):
     browser.expect('"id": 12345678901234567890')
     browser.click("Hex")
     browser.expect("7b 22 69 64")
-    browser.change("Resend")
-    browser.change("Edit and send", {"Body": "edited"})
+    browser.change("Resend", result=["Its id is"])
+    browser.change("Edit and send", {"Body": "edited"}, result=["Its id is"])
     site.expect(r"(?s)(weight=31.*){3}", "printMsg", "-t", "scratch")
     site.expect(r"(?s)(KEYS=key-1.*TAGS=gold.*){3}", "printMsg", "-t", "scratch")
     site.expect("edited", "printMsg", "-t", "scratch")
@@ -489,6 +491,9 @@ def master_is_handed_over_and_drained(site):
     browser.change("Hand over", {"New master": successor.broker})
     group.await_healthy(group.epoch + 1)
     site.expect(rf"MasterAddr\s+{successor.broker}", "getSyncStateSet", "-b", "broker-a")
+    browser.open("/security/audit?q=ELECT_MASTER")
+    browser.expect("CONTROLLER_ELECT_MASTER", "root", "broker-a")
+    browser.open(f"/brokers/{successor.broker}")
     browser.preview("Drain", {})
     browser.expect("What remains", "sends to it will fail")
     browser.confirm("not safe to stop yet")
@@ -539,12 +544,15 @@ CASES = (
     health_cases.lagging_group_is_named_and_its_remedy_opens_the_action,
     health_cases.incomplete_check_is_not_a_clean_result,
     health_cases.user_sees_only_permitted_actions_and_plain_errors,
+    health_cases.open_page_repeats_no_denied_request,
     health_cases.charts_have_history_at_login,
+    *list_cases.CASES,
     master_is_handed_over_and_drained,
     overview_follows_a_failover,
     health_cases.dead_replica_stays_visible_in_a_new_console,
     health_cases.blocked_replication_port_turns_the_topology_red,
     health_cases.controllers_list_the_replicas_when_all_are_dead,
+    health_cases.lists_do_not_claim_to_be_empty_without_a_broker,
     logout_ends_the_session,
 )
 

@@ -5,6 +5,7 @@ import time
 
 from api_client import Api
 from browser import eventually
+from harness import until, wire
 from harness.network import BROKER_PORT
 
 TCP = 6
@@ -99,6 +100,23 @@ def user_sees_only_permitted_actions_and_plain_errors(site):
     return [403, 404]
 
 
+def open_page_repeats_no_denied_request(site):
+    browser, root = site.browser, Api(site.browser.url)
+    root.call("POST", "/session", user="root", password=wire.credentials[1])
+
+    def after_two_refreshes():
+        count = "return performance.getEntriesByName(location.origin + '/api/v1/topics/orders').length"
+        wanted = browser.run(count) + 2
+        until(lambda: browser.run(count) >= wanted, what="the page has refreshed")
+        return root.get("/audit", q=USER["user"], limit=500)["items"]
+
+    browser.open("/topics/orders")
+    eventually(lambda: browser.find("td", "Unknown", "archive"))
+    events = after_two_refreshes()
+    assert any(event["result"] == "denied" for event in events) and after_two_refreshes() == events
+    return [403]
+
+
 def charts_have_history_at_login(site):
     browser = site.browser
     before_ms = time.time() * 1000
@@ -151,4 +169,23 @@ def controllers_list_the_replicas_when_all_are_dead(site):
     site.browser.open("/brokers")
     for machine in site.group.machines:
         eventually(lambda machine=machine: site.browser.find(".badge", "Down", machine.broker))
+    return [502, 503]
+
+
+def lists_do_not_claim_to_be_empty_without_a_broker(site):
+    """A broker that stops cleanly unregisters, so the NameServers do not list it as lost."""
+    browser, sandbox, url = site.browser, site.group.sandbox, site.browser.url
+    _, namesrv = sandbox.namesrv(settings=[f"kvConfigPath={sandbox.workdir}/lone.json"])
+    broker = sandbox.broker_process(namesrv, data="lone", settings=["grpcServerPort=0"])
+    broker.await_broker()
+    console = sandbox.start(site.bin / "mqadmin", "console", "-n", namesrv, "--listen=127.0.0.1:0")
+    browser.url = console.wait_for(r"console is at (\S+)").group(1)
+    browser.open("/topics")
+    browser.expect("No topics yet")
+    assert broker.stop() == 0
+    for path in ("/topics", "/groups", "/dead-letters", "/timers", "/transactions", "/quotas"):
+        browser.open(path)
+        browser.expect("No broker is running", "Nothing to show")
+    browser.url = url
+    browser.open("/search")
     return [502, 503]

@@ -54,7 +54,7 @@ def lite_topic_is_written_and_read_by_its_own_offsets(plain, _):
         ({"start": "oldest"}, expected),
         ({"start": "newest"}, expected[::-1]),
         ({"start": "offset", "offset": 3}, expected[3:]),
-        ({"start": "time", "time": 1}, expected),
+        ({"start": "time", "time": 0}, expected),
     ):
         items = sum(all_pages(api, path, liteTopic="job-1", limit=2, **start), [])
         assert [(one["bodyStart"], one["liteOffset"]) for one in items] == wanted, (start, items)

@@ -231,7 +231,7 @@ def stopped_broker_is_reported_and_removed(fixture):
 def stopped_controller_is_reported(fixture):
     fixture.stop_server("controller")
     assert "no controller is reachable" in fixture.run("getSyncStateSet", code=3).stderr
-    assert "no leader: " in fixture.run("doctor", code=1).stdout
+    assert "unknown whether they have a leader" in fixture.run("doctor", code=1).stdout
     fixture.run("health", "--ready", fixture.metrics[2])
 
 
@@ -239,6 +239,8 @@ def stopped_controller_is_reported(fixture):
 def controller_address_is_required_without_brokers(fixture):
     fixture.stop_server(2)
     fixture.until(lambda: "lists no broker" in fixture.call("getSyncStateSet").stderr)
+    for command in ("topicList", "consumerProgress"):
+        assert "no broker is running" in fixture.call(command).stderr
     assert "specify them with -a" in fixture.run("getControllerMetaData", code=1).stderr
 
 

@@ -14,6 +14,7 @@ set(_web_files
   format.js
   forms.js
   layout.js
+  lists.js
   live.js
   permissions.js
   remedy.js
@@ -25,6 +26,7 @@ set(_web_files
   pages/browser.js
   pages/dead_letters.js
   pages/group.js
+  pages/jobs.js
   pages/lite_topics.js
   pages/login.js
   pages/message.js
@@ -52,6 +54,7 @@ orbitmq_module(NAME console COLD
   SRCS
     api/access_api.cc
     api/api_call.cc
+    api/audit_api.cc
     api/broker_api.cc
     api/cluster_api.cc
     api/dead_letter_api.cc
@@ -61,6 +64,7 @@ orbitmq_module(NAME console COLD
     api/parameters.cc
     api/pending_api.cc
     api/permission_api.cc
+    api/quota_api.cc
     api/topic_api.cc
     api_server.cc
     console.cc

@@ -19,8 +19,9 @@ bool IsChange(const Route& route) {
 
 std::vector<Route> AllRoutes() {
   std::vector<Route> all;
-  for (const auto table : {ClusterRoutes, TopicRoutes, MessageRoutes, GroupRoutes, DeadLetterRoutes,
-                           PendingRoutes, BrokerRoutes, AccessRoutes, PermissionRoutes}) {
+  for (const auto table :
+       {ClusterRoutes, TopicRoutes, MessageRoutes, GroupRoutes, DeadLetterRoutes, PendingRoutes, BrokerRoutes,
+        AccessRoutes, AuditRoutes, QuotaRoutes, PermissionRoutes}) {
     for (Route& route : table()) {
       if (IsChange(route)) route.parameters.push_back(BoolParameter("dryRun"));
       all.push_back(std::move(route));
@@ -85,6 +86,8 @@ std::pair<int, Json> RunHandler(const Route& route, Workspace& workspace, Report
   ApiCall call(workspace, report, std::move(parameters));
   // A query should wait for an unresponsive server only once, but a change may retry, as it does in mqadmin.
   if (IsChange(route)) call.admin().StopCachingUnreachableServers();
+  // Each denial is audited, so a page that refreshes itself must not provoke it again.
+  call.admin().set_replay_denials(!IsChange(route) && call.parameters().is_refresh());
   ApiResult result = route.handle(call);
   if (route.kind != Route::Kind::kLocal) call.cluster().ReportLostBrokers();
   // Even a failed change may have reached some servers.
@@ -102,6 +105,15 @@ std::pair<int, Json> RunHandler(const Route& route, Workspace& workspace, Report
   }
   result->emplace_back("warnings", Json::ArrayOf(warnings));
   return {200, Json::Object(*result)};
+}
+
+std::string PathOf(const Route& route, const Parameters& parameters) {
+  std::string path;
+  for (const std::string_view segment : Split(route.path.substr(1), '/')) {
+    const bool variable = segment.starts_with('{');
+    StrAppend(path, "/", variable ? parameters.Text(segment.substr(1, segment.size() - 2)) : segment);
+  }
+  return path;
 }
 
 Json RouteToJson(const Route& route) {
@@ -177,7 +189,7 @@ void ApiServer::Dispatch(const Route& route, std::shared_ptr<Workspace> workspac
 WebResponse ApiServer::StartJob(const Route& route, std::shared_ptr<Workspace> workspace,
                                 Parameters parameters) {
   const auto job = std::make_shared<Report>(stopping_);
-  const auto id = workspace->AddJob(job);
+  const auto id = workspace->AddJob(PathOf(route, parameters), job);
   if (!id.ok()) return ErrorResponse(id.status());
   job->ReportProgress("waiting for other jobs to finish");
   const bool queued =

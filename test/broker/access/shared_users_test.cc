@@ -255,6 +255,10 @@ TEST_F(SharedUsersTest, SuperUser_HasRightsOnlyInTheirCluster) {
                 Code::kReconcileClusterTable});
   EXPECT_EQ(AllowedCodes(kAlice, Leader(), "A"), codes);
 
+  // The audit log covers both clusters.
+  EXPECT_EQ(Call(kAlice, Leader(), net::BareRequest(Code::kGetAuditLog)).code, kRefused);
+  EXPECT_NE(Read(kAdmin, Leader(), Code::kGetAuditLog).find("CONTROLLER_ELECT_MASTER"), std::string::npos);
+
   for (const int32_t code : {Code::kControllerElectMaster, Code::kCleanBrokerData})
     EXPECT_EQ(Call(kAlice, Leader(), With(About("A", code), "brokerName", "B-0")).code, kRefused);
   for (const auto& request : {With(About("A", Code::kWipeWritePermOfBroker), "brokerName", "B-0"),

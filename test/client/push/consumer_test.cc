@@ -460,6 +460,29 @@ TEST_F(ConsumerRequestTest, RunningInfo_ReportsQueuesAndSubscriptions) {
   EXPECT_EQ((*rejected)->code, ResponseCode::kSystemError);
 }
 
+TEST_F(ConsumerRequestTest, RunningInfo_DuringACall_NamesItsMessage) {
+  RouteToA(1);
+  StoreMany(0, 2);
+  std::optional<proto::RunningCall> reported;
+  std::string id;
+  StartConsumer(ConsumerOptions(), RecordingListener([&](const ReceivedMessage& message, ConsumeContext&) {
+                  if (message.queue_offset() != 1) return ConsumeResult::kSuccess;
+                  Run(seconds(70));
+                  proto::GetConsumerRunningInfoRequestHeader header;
+                  header.consumer_group = kGroup;
+                  const auto reply =
+                      CallClient(proto::MakeRequest(RequestCode::kGetConsumerRunningInfo, header));
+                  const Bytes body = reply.value().value().JoinedBody();
+                  reported = proto::DecodeBody<proto::ConsumerRunningInfo>(body.view()).value().longest_call;
+                  id = message.message_id();
+                  return ConsumeResult::kSuccess;
+                }));
+  Run(seconds(80));
+  ASSERT_TRUE(reported);
+  EXPECT_EQ(*reported, (proto::RunningCall{Queue(0), id, 1, reported->running_ms}));
+  EXPECT_GE(reported->running_ms, 70'000);
+}
+
 TEST_F(ConsumerRequestTest, Status_ReportsOffsets) {
   RouteToA(2);
   StoreMany(1, 3);

@@ -21,15 +21,31 @@ constexpr Duration kDrainPollInterval = std::chrono::seconds(1);
 // How soon timers that arrived late, or could not be moved, get another attempt.
 constexpr Duration kDrainMoveInterval = std::chrono::seconds(30);
 
-// Returns false if the user interrupts.
-bool PauseDrain(Cluster& cluster, Duration span, std::string_view progress) {
+bool WritesAreResumed(Cluster& cluster, const std::string& broker_name) {
+  const auto target = FindDrainTarget(cluster, broker_name);
+  if (!target.ok() || !target->master) return false;
+  const auto permission = FetchBrokerPermission(cluster, *target->master);
+  return permission.ok() && (*permission & proto::kPermWrite) != 0;
+}
+
+// Returns false if the user interrupts, or if writes are resumed, which it records in `result`.
+bool PauseDrain(Cluster& cluster, const std::string& broker_name, Duration span, std::string_view progress,
+                DrainResult& result) {
   const Clock& clock = cluster.env().clock();
-  for (const MonoTime end = clock.Monotonic() + span; clock.Monotonic() < end;) {
-    if (cluster.observer().Interrupted()) return false;
+  const MonoTime end = clock.Monotonic() + span;
+  for (MonoTime next_check{}; !cluster.observer().Interrupted();) {
+    const bool over = clock.Monotonic() >= end;
+    if (over || clock.Monotonic() >= next_check) {
+      next_check = clock.Monotonic() + kDrainPollInterval;
+      result.resumed = WritesAreResumed(cluster, broker_name);
+    }
+    if (result.resumed)
+      result.status.obstacles = {"the master accepts writes again, which has ended this drain"};
+    if (over || result.resumed) return !result.resumed;
     cluster.observer().ReportProgress(progress);
     cluster.admin().Pause(Millis(100));
   }
-  return !cluster.observer().Interrupted();
+  return false;
 }
 
 std::string DescribeDrainWait(const DrainStatus& status) {
@@ -204,9 +220,10 @@ DrainResult AwaitDrained(Cluster& cluster, const DrainOptions& options) {
     const Duration pause = std::max(kDrainPollInterval, (clock.Monotonic() - began) * 4);
     if (result.status.clear()) {
       const std::string marker = result.status.write_marker;
-      if (!PauseDrain(cluster, options.quiet_period,
-                      "nothing is left; checking that no producer still sends")) {
-        result.status.obstacles.emplace_back("interrupted before the quiet period ended");
+      if (!PauseDrain(cluster, options.broker_name, options.quiet_period,
+                      "nothing is left; checking that no producer still sends", result)) {
+        if (!result.resumed)
+          result.status.obstacles.emplace_back("interrupted before the quiet period ended");
         return result;
       }
       result.status = InspectDrain(cluster, options.broker_name);
@@ -215,7 +232,8 @@ DrainResult AwaitDrained(Cluster& cluster, const DrainOptions& options) {
             "messages arrived, or the master changed, during the quiet period");
       result.safe_to_stop = result.status.clear();
     }
-    if (result.safe_to_stop || !options.wait || !PauseDrain(cluster, pause, DescribeDrainWait(result.status)))
+    if (result.safe_to_stop || !options.wait ||
+        !PauseDrain(cluster, options.broker_name, pause, DescribeDrainWait(result.status), result))
       return result;
   }
 }

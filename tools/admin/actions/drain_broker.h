@@ -48,10 +48,11 @@ struct DrainResult {
   MovedTimers moved{};
   DrainStatus status{};  // The last inspection.
   bool safe_to_stop = false;
+  bool resumed = false;  // Someone has restored the write permission, which ends a drain.
 };
 // Call after revoking the write permission. Moves timers and inspects the replica group. It is safe to stop
 // if two inspections, a quiet period apart, find nothing left and no write in between. Returns early if the
-// user interrupts.
+// user interrupts, or if writes are resumed.
 DrainResult AwaitDrained(Cluster& cluster, const DrainOptions& options);
 
 }  // namespace orbitmq::tools

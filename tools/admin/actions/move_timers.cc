@@ -288,6 +288,7 @@ MovedTimers MoveTimers(Cluster& cluster, const DrainTarget& source, Duration aft
   const int64_t from_ms =
       cluster.env().clock().WallMillis() + std::max(after, kMoveTimersAfterMin) / Millis(1);
   const auto move_page = [&mover](const proto::PendingTimerPage& page) {
+    if (page.writable) return false;  // Writes have been resumed, so the timers can stay.
     mover.MovePage(page.timers);
     return true;
   };

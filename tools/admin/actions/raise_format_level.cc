@@ -108,7 +108,7 @@ LevelRaisePlan PlanLevelRaise(const ClusterSnapshot& snapshot, int32_t level) {
   for (const QuorumSnapshot& quorum : snapshot.quorums) {
     const ControllerState* leader = LeaderOf(quorum.controllers);
     if (leader == nullptr) {
-      plan.obstacles.emplace_back("the controllers have no leader");
+      plan.obstacles.emplace_back(WhyNoLeader(quorum.controllers));
     } else if (!quorum.groups_status.ok()) {
       plan.obstacles.emplace_back(quorum.groups_status.text());
     } else {

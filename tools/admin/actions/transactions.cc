@@ -92,7 +92,7 @@ Status ReopenTransaction(Cluster& cluster, const Endpoint& broker, const std::st
 Json::Members ToJson(const Endpoint& broker, const proto::OpenTransactionEntry& open) {
   return {{"broker", broker.ToString()},     {"msgId", open.msg_id}, {"topic", open.topic},
           {"producerGroup", open.group},     {"ageMs", open.age_ms}, {"checks", open.check_count},
-          {"lastResponse", open.last_check}, {"keys", open.keys}};
+          {"lastResponse", open.last_check}, {"keys", open.keys},    {"storedMs", open.stored_ms}};
 }
 
 }  // namespace orbitmq::tools

@@ -29,7 +29,8 @@ net::RpcClient& AdminConnection::rpc() {
         .tls = options_.tls_context,
         .sign = net::ExceptPublicQueries(client::NewSigner(options_.credentials)),
         .allow_plaintext_credentials = options_.allow_plaintext};
-    rpc_ = NewBusyRetryClient(env(), *loop_, net::RpcClient::New(env(), rpc_options, *loop_));
+    rpc_ = NewBusyRetryClient(env(), *loop_, net::RpcClient::New(env(), rpc_options, *loop_),
+                              {options_.denials.get(), replay_denials_});
     resolver_ = std::make_unique<net::RouteResolver>(
         net::RouteResolver::Dependencies{.env = env(),
                                          .loop = *loop_,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <set>
@@ -19,6 +20,7 @@
 #include "remoting/stubs/broker_stub.h"
 #include "remoting/stubs/namesrv_stub.h"
 #include "remoting/stubs/route_resolver.h"
+#include "tools/admin/client/denial_memory.h"
 
 namespace orbitmq::tools {
 
@@ -43,6 +45,7 @@ class AdminConnection final : public client::AdminRpc {
     std::string credentials_path{};   // The file that they came from, if any.
     // Prints a notice to the user.
     std::function<void(std::string_view text)> on_notice{};
+    std::shared_ptr<DenialMemory> denials{};  // Null if denials are not remembered.
   };
   AdminConnection(Env& env, Options options);
   ~AdminConnection() override;
@@ -58,6 +61,9 @@ class AdminConnection final : public client::AdminRpc {
   Result<proto::TopicList> FetchTopics();
   Result<std::string> FetchValue(const proto::GetKVConfigRequestHeader& key);
 
+  // While this is on, a request in Options::denials fails again without being sent.
+  void set_replay_denials(bool replay) { replay_denials_ = replay; }
+
   net::RpcClient& rpc() override;
 
  private:
@@ -68,6 +74,7 @@ class AdminConnection final : public client::AdminRpc {
   void ReportSilentNameServers();
 
   Options options_;
+  std::atomic<bool> replay_denials_{false};
   std::set<Endpoint> silent_name_servers_;  // Already reported to the user.
   std::unique_ptr<Executor> loop_;
   std::unique_ptr<net::RpcClient> rpc_;

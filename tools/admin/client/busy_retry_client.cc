@@ -21,11 +21,23 @@ bool IsWorthRepeating(int32_t request, int32_t response) {
 
 class BusyRetryClient final : public net::RpcClient {
  public:
-  BusyRetryClient(Env& env, Executor& loop, std::unique_ptr<net::RpcClient> client)
-      : env_(env), loop_(loop), client_(std::move(client)) {}
+  BusyRetryClient(Env& env, Executor& loop, std::unique_ptr<net::RpcClient> client, KnownDenials denials)
+      : env_(env), loop_(loop), client_(std::move(client)), denials_(denials) {}
 
   void Call(const Endpoint& to, proto::Command request, Duration timeout,
             Completion<proto::Command> done) override {
+    if (denials_.memory != nullptr) {
+      std::string key = DenialMemory::KeyOf(to, request);
+      if (auto denial = denials_.replay ? denials_.memory->Find(key) : std::nullopt) {
+        loop_.Post(
+            [then = std::move(done), reply = *std::move(denial)]() mutable { then(std::move(reply)); });
+        return;
+      }
+      done = [this, key = std::move(key), then = std::move(done)](Result<proto::Command> reply) mutable {
+        if (reply.ok()) denials_.memory->Record(key, *reply);
+        then(std::move(reply));
+      };
+    }
     Begin(&net::RpcClient::Call, to, std::move(request), timeout, std::move(done));
   }
   void CallEncoded(const Endpoint& to, Encoded request, Duration timeout,
@@ -80,13 +92,15 @@ class BusyRetryClient final : public net::RpcClient {
   Env& env_;
   Executor& loop_;
   const std::unique_ptr<net::RpcClient> client_;
+  const KnownDenials denials_;
 };
 
 }  // namespace
 
 std::unique_ptr<net::RpcClient> NewBusyRetryClient(Env& env, Executor& loop,
-                                                   std::unique_ptr<net::RpcClient> client) {
-  return std::make_unique<BusyRetryClient>(env, loop, std::move(client));
+                                                   std::unique_ptr<net::RpcClient> client,
+                                                   KnownDenials denials) {
+  return std::make_unique<BusyRetryClient>(env, loop, std::move(client), denials);
 }
 
 }  // namespace orbitmq::tools

@@ -32,6 +32,7 @@ std::vector<Endpoint> EndpointsOf(const proto::ClusterInfo& view, const std::set
 Result<proto::ClusterInfo> Cluster::View() {
   auto view = admin_.FetchCluster();
   if (view.ok() || !lost_groups_) lost_groups_.emplace();
+  if (view.ok()) has_no_broker_ = view->broker_addr_table.empty();
   if (view.ok() && view->lost_broker_table) {
     for (const auto& [name, broker] : *view->lost_broker_table) lost_groups_->push_back(name);
   }
@@ -40,6 +41,9 @@ Result<proto::ClusterInfo> Cluster::View() {
 
 void Cluster::ReportLostBrokers() {
   if (!lost_groups_) (void)View();
+  // A broker that was stopped cleanly is not lost, but takes its topics with it.
+  if (has_no_broker_ && lost_groups_->empty())
+    observer_.ReportIncomplete("no broker is running, so the topics and groups are unknown");
   for (const std::string& name : *lost_groups_) {
     observer_.ReportIncomplete(
         StrCat("broker ", Printable(name), " is down: results omit it, and changes do not reach it"));

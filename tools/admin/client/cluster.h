@@ -88,8 +88,9 @@ class Cluster final {
   // localhost. Returns `broker` if that cannot be asked or is Apache's.
   Endpoint AdvertisedAddressOf(const Endpoint& broker);
 
-  // Reports the replica groups that the NameServers have lost. They have no routes, so a result or a change
-  // without them would look complete. Uses the last View, or else fetches one.
+  // Reports the replica groups that the NameServers have lost, or that they list no broker. These have no
+  // routes, so a result or a change without them would look complete. Uses the last View, or else fetches
+  // one.
   void ReportLostBrokers();
   // The replica groups that ReportOmittedGroups would report now.
   std::vector<std::string> OmittedGroups();
@@ -155,6 +156,7 @@ class Cluster final {
   std::vector<std::string> groups_without_master_;
   bool looked_up_brokers_ = false;
   std::optional<std::vector<std::string>> lost_groups_;  // Set by View.
+  bool has_no_broker_ = false;                           // Likewise.
 };
 
 // Like Apache's BrokerData.selectBrokerAddr: returns the master's address, or else that of any replica.

@@ -49,7 +49,8 @@ void ExamineQuorum(const QuorumSnapshot& quorum, FindingList& findings) {
     } else if (!controller.probe_status.ok()) {
       findings.push_back({Severity::kWarning, location,
                           StrCat("not responding: ", controller.probe_status.text()),
-                          "start the controller; electing a master requires a majority of the controllers"});
+                          "start the controller, or let this machine reach its port; electing a master "
+                          "requires a majority of the controllers"});
     } else if (!controller.metadata.problem.empty()) {
       findings.push_back({Severity::kWarning, location,
                           Printable(controller.metadata.problem, kReasonBytesMax),
@@ -60,6 +61,13 @@ void ExamineQuorum(const QuorumSnapshot& quorum, FindingList& findings) {
   const ControllerState* leader = LeaderOf(quorum.controllers);
   if (leader == nullptr) {
     if (denied) return;  // The controller that denied the query may be the leader.
+    if (LeaderIsUnreachable(quorum.controllers)) {
+      findings.push_back(
+          {Severity::kError, location, StrCat("not checked: ", WhyNoLeader(quorum.controllers)),
+           "if they are running, run mqadmin doctor on a broker's machine, or open their port to "
+           "this one; if not, start them, because a failed master will not be replaced"});
+      return;
+    }
     findings.push_back({Severity::kError, location, "no leader: a failed master will not be replaced",
                         RemedyForNoLeader(quorum)});
     return;

@@ -7,16 +7,15 @@
 #include <utility>
 
 #include "common/base/strings.h"
-#include "common/filter/suspicious_tag.h"
 #include "common/message/names.h"
+#include "remoting/protocol/bodies/groups/filter_hold.h"
 #include "remoting/protocol/codes.h"
-#include "remoting/restart/filter_survey.h"
 #include "remoting/stubs/console_stub.h"
+#include "tools/admin/diagnose/member_reports.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/query/messages/pending_timers.h"
 #include "tools/admin/query/topics/topic_view.h"
-#include "tools/admin/text/running_info_text.h"
 
 namespace orbitmq::tools {
 namespace {
@@ -40,17 +39,6 @@ std::vector<GroupQueue> QueuesOf(const std::string& group, const proto::ConsumeS
     queues.push_back(std::move(progress));
   }
   return queues;
-}
-
-// Derives the lag of a queue that has no committed offset from the position of its owner, which may have
-// started at the end of the queue. With several owners, as in broadcasting mode, uses the one furthest
-// behind.
-void ApplyOwnerPosition(const proto::ProcessQueueInfo& owner, GroupQueue& queue) {
-  const int64_t position = owner.cached_msg_count > 0 ? owner.cached_msg_min_offset
-                                                      : std::max(owner.commit_offset, queue.pulled_to);
-  const int64_t lag = std::max<int64_t>(queue.end - position, 0);
-  queue.lag = queue.owner.empty() ? lag : std::max(queue.lag, lag);
-  queue.in_flight = std::min<int64_t>(owner.cached_msg_count, queue.lag);
 }
 
 // Fills in the age of the oldest unconsumed message of each lagging queue, as reported by the brokers.
@@ -114,66 +102,6 @@ void AddLagGrowth(Cluster& cluster, const std::vector<Endpoint>& brokers, const 
   }
 }
 
-std::vector<std::string> DuplicateIds(const proto::ConsumerConnection& members) {
-  std::map<std::string, int> counts;
-  for (const proto::Connection& member : members.connection_set) ++counts[member.client_id];
-  std::vector<std::string> duplicates;
-  for (const auto& [id, count] : counts) {
-    if (count > 1) duplicates.push_back(Printable(id));
-  }
-  return duplicates;
-}
-
-bool IsOrdered(const proto::ConsumerRunningInfo& info) {
-  return EqualsIgnoreCase(Property(info, "PROP_CONSUMEORDERLY"), "true");
-}
-
-// OrbitMQ's SDK reports the strategy's name; the Java client reports "package.Class@hash".
-std::string StrategyOf(const proto::ConsumerRunningInfo& info) {
-  const std::string reported = Property(info, "allocateMessageQueueStrategy");
-  const std::string name = reported.substr(0, reported.find('@'));
-  if (name.ends_with(".AllocateMessageQueueAveragely")) return "AVG";
-  if (name.ends_with(".AllocateMessageQueueAveragelyByCircle")) return "AVG_BY_CIRCLE";
-  if (name.ends_with(".AllocateMessageQueueConsistentHash")) return "CONSISTENT_HASH";
-  return Printable(name);
-}
-
-// A pull consumer reports nothing, because its application decides about the order.
-void RecordConcurrency(const std::string& client, const proto::ConsumerRunningInfo& info,
-                       GroupSnapshot& snapshot) {
-  if (!EqualsIgnoreCase(Property(info, "PROP_CONSUMEORDERLY"), "false")) return;
-  snapshot.concurrent_member = Printable(client);
-  snapshot.concurrent_member_uses_grpc = Property(info, "protocol") == "gRPC";
-}
-
-// Asks one member of each group that consumes a FIFO topic.
-void AddConcurrency(Cluster& cluster, const std::vector<std::string>& groups,
-                    std::vector<std::optional<SurveyedGroup>>& surveyed) {
-  std::vector<std::pair<Endpoint, proto::GetConsumerRunningInfoRequestHeader>> requests;
-  std::vector<GroupSnapshot*> snapshots;
-  for (size_t i = 0; i < groups.size(); ++i) {
-    if (!surveyed[i] || surveyed[i]->snapshot.fifo_topic.empty()) continue;
-    const auto& [broker, client] = surveyed[i]->totals.one_member;
-    requests.emplace_back(broker, RunningInfoRequest(groups[i], client, false));
-    snapshots.push_back(&surveyed[i]->snapshot);
-  }
-  const auto infos = cluster.admin().CallEach(&net::AdminStub::GetRunningInfo, requests);
-  for (size_t i = 0; i < infos.size(); ++i) {
-    if (infos[i].ok()) RecordConcurrency(requests[i].second.client_id, *infos[i], *snapshots[i]);
-  }
-}
-
-void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInfo& info,
-                      GroupSnapshot& snapshot) {
-  // A push consumer may pop one topic and pull another, and always pulls its retry topic.
-  const bool pulls =
-      std::ranges::any_of(info.mq_table, [](const auto& entry) { return !IsRetryTopic(entry.first.topic); });
-  const bool pops = !info.mq_pop_table.empty() || Property(info, "PROP_CONSUME_TYPE") == "CONSUME_POP";
-  if (pops != pulls) (pops ? snapshot.popping_member : snapshot.pulling_member) = client;
-  (IsOrdered(info) ? snapshot.ordered_member : snapshot.unordered_member) = client;
-  if (const std::string name = StrategyOf(info); !pops && !name.empty()) snapshot.strategies.insert(name);
-}
-
 // An unresponsive broker has already been reported with the group's offsets.
 void ReportRejection(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
   if (!AdminConnection::Unreachable(error)) ReportGap(cluster, what, broker, error);
@@ -209,40 +137,6 @@ int64_t CountTimedRetries(Cluster& cluster, const std::string& group, const Endp
                                                 : std::clamp<int64_t>(retries->second.count, 0, INT32_MAX);
 }
 
-void AddFilters(const proto::ConsumerConnection& members, GroupSnapshot& snapshot) {
-  for (const auto& [topic, subscription] : members.subscription_table) {
-    if (subscription.sub_string == kSubscribeAll || subscription.sub_string.empty()) continue;
-    snapshot.filters.push_back(StrCat(Printable(topic), ": ", Printable(subscription.sub_string)));
-    if (!IsTagExpression(subscription.expression_type)) continue;
-    if (const auto suspicious = FindSuspiciousTag(subscription.tags_set)) {
-      snapshot.filter_warning =
-          StrCat("the subscription to ", Printable(topic), " matches only the tag \"",
-                 Printable(suspicious->tag), "\", which looks like ", suspicious->looks_like);
-    }
-  }
-}
-
-// A deployment passes through different topics too, but skips nothing then. SameSubscriptions has decided
-// whether that has lasted too long.
-void AddSubscriptionConflict(const RunningInfos& infos, GroupSnapshot& snapshot) {
-  snapshot.subscription_conflict = net::DescribeFilterConflict(infos);
-  if (!snapshot.subscription_conflict.empty()) snapshot.same_subscriptions = false;
-  if (snapshot.same_subscriptions || !snapshot.subscription_conflict.empty()) return;
-  std::map<std::string, std::string> subscribers;  // One for each topic.
-  for (const auto& [client, info] : infos) {
-    for (const SubscriptionData& own : info.subscription_set)
-      subscribers.try_emplace(own.topic, proto::DescribeSubscriber(client, own));
-  }
-  for (const auto& [client, info] : infos) {
-    for (const auto& [topic, subscriber] : subscribers) {
-      if (std::ranges::count(info.subscription_set, topic, &SubscriptionData::topic) > 0) continue;
-      snapshot.subscription_conflict = StrCat(subscriber, ", but ", Printable(client),
-                                              " does not, so its share of the queues stays unread");
-      return;
-    }
-  }
-}
-
 void AddLiteTopics(Cluster& cluster, const std::string& group, const std::string& parent,
                    GroupSnapshot& snapshot) {
   constexpr int32_t kListedLiteTopics = 10;
@@ -260,240 +154,57 @@ std::vector<Endpoint> WithoutUnreachable(Cluster& cluster, std::vector<Endpoint>
   return brokers;
 }
 
-std::vector<std::string> BrokersWithout(bool proto::SubscriptionGroupConfig::*permission, Cluster& cluster,
-                                        const std::string& group) {
-  std::vector<std::string> disabled;
-  const auto brokers = BrokersOfGroup(cluster, group, "");
-  if (!brokers.ok()) return disabled;
-  const auto found = cluster.admin().CallAll(&net::AdminStub::FindGroup, *brokers, group);
+void AddRuntimeNotes(const std::string& group, const Endpoint& broker, const proto::KVTable& runtime,
+                     GroupSnapshot& snapshot) {
+  const auto expired = runtime.table.find(StrCat("popExpiredInBacklog@", group));
+  if (expired != runtime.table.end())
+    snapshot.expired_in_backlog += ParseInt<int32_t>(expired->second).value_or(INT32_MAX);
+  // The broker also knows the members that did not respond, or that it expects to reconnect.
+  const auto hold = runtime.table.find(StrCat(proto::kFilterHoldKeyPrefix, group));
+  if (hold != runtime.table.end() && (!snapshot.same_subscriptions || TotalLag(snapshot) > 0)) {
+    snapshot.same_subscriptions = false;
+    snapshot.subscription_conflict = Printable(hold->second, 1024);
+    snapshot.filter_hold = true;
+  }
+  const auto unreadable = runtime.table.find("storeReadFailure");
+  if (unreadable != runtime.table.end())
+    snapshot.read_failure = StrCat(broker.ToString(), " ", Printable(unreadable->second, 512));
+  const auto oversized = runtime.table.find(StrCat("grpcOversized@", group));
+  if (oversized != runtime.table.end()) snapshot.oversized_message = Printable(oversized->second, 512);
+}
+
+// Unresponsive brokers are skipped.
+void AddDisabledBrokers(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                        const std::vector<GroupMembers>& groups, const SnapshotsByGroup& snapshots) {
+  std::vector<std::pair<Endpoint, std::string>> requests;
+  for (const GroupMembers& members : groups) {
+    for (const Endpoint& broker : brokers) requests.emplace_back(broker, members.group);
+  }
+  const auto found = cluster.admin().CallEach(&net::AdminStub::FindGroup, requests);
   for (size_t i = 0; i < found.size(); ++i) {
-    if (found[i].ok() && *found[i] && !(**found[i].*permission)) disabled.push_back((*brokers)[i].ToString());
-  }
-  return disabled;
-}
-
-}  // namespace
-
-std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group) {
-  return BrokersWithout(&proto::SubscriptionGroupConfig::consume_enable, cluster, group);
-}
-
-std::set<std::string> UncommittedGroups(Cluster& cluster, const std::vector<Endpoint>& brokers) {
-  std::set<std::string> groups;
-  auto histories =
-      cluster.admin().CallAll(&net::ConsoleStub::GetHistory, brokers, net::HistoryQuery{.span_ms = 0});
-  for (size_t i = 0; i < brokers.size(); ++i) {
-    if (histories[i].ok()) {
-      groups.merge(histories[i]->uncommitted_groups);
-    } else {
-      ReportGap(cluster, "groups without offsets", brokers[i], histories[i].status());
-    }
-  }
-  return groups;
-}
-
-std::vector<std::optional<SurveyedGroup>> SurveyGroups(Cluster& cluster,
-                                                       const std::vector<std::string>& groups) {
-  std::vector<std::optional<SurveyedGroup>> surveyed(groups.size());
-  const auto view = cluster.View();
-  if (!view.ok()) {
-    cluster.observer().ReportServerFailure(view.status());
-    return surveyed;
-  }
-  std::vector<std::optional<GroupTotals>> totals = SumUpGroups(cluster, groups);
-  SnapshotsByGroup snapshots;
-  for (size_t i = 0; i < groups.size(); ++i) {
-    if (!totals[i]) continue;
-    GroupSnapshot snapshot{.queues = QueuesOf(groups[i], totals[i]->stats),
-                           .members = static_cast<size_t>(totals[i]->members),
-                           .popping = totals[i]->stats.popped_topics.has_value(),
-                           .delivered_tps = totals[i]->stats.consume_tps,
-                           .unknown = LostBrokers(*view)};
-    surveyed[i] = SurveyedGroup{*std::move(totals[i]), std::move(snapshot)};
-    snapshots[groups[i]] = &surveyed[i]->snapshot;
-  }
-  const std::vector<Endpoint> brokers = OneReplicaOfEachGroup(*view);
-  for (const auto& [group, broker] : AddMessageAges(cluster, brokers, snapshots))
-    snapshots[group]->unknown.push_back(broker.ToString());
-  AddLagGrowth(cluster, brokers, snapshots);
-  if (snapshots.empty()) return surveyed;
-  AddDeadLetters(cluster, *view, snapshots);
-  AddDenials(cluster, *view, snapshots);
-  AddFifoTopics(cluster, *view, snapshots);
-  AddConcurrency(cluster, groups, surveyed);
-  for (const std::string& group : UncommittedGroups(cluster, brokers)) {
-    if (!snapshots.contains(group)) continue;
-    if (auto full = CollectGroupSnapshot(cluster, group); full.ok()) {
-      *snapshots[group] = *std::move(full);
-    } else {
-      snapshots[group]->unknown.emplace_back("its uncommitted queues");
-    }
-  }
-  return surveyed;
-}
-
-void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapshot& snapshot) {
-  for (const auto& [client, info] : infos) {
-    const int64_t clock_ms = EstimateMemberClock(info, 0);
-    const bool shares = Property(info, "messageModel") != "BROADCASTING";
-    RecordConcurrency(client, info, snapshot);
-    if (shares) RecordMemberKind(Printable(client), info, snapshot);
-    for (const auto& [queue, state] : info.mq_table) {
-      auto at =
-          std::find_if(snapshot.queues.begin(), snapshot.queues.end(),
-                       [&queue = queue](const GroupQueue& progress) { return progress.queue == queue; });
-      if (at == snapshot.queues.end()) at = snapshot.queues.insert(at, {.queue = queue, .committed = false});
-      at->awaits_lock = shares && IsOrdered(info) && !state.locked;
-      // An owner without the lock has not started; any delivered messages went to a previous owner.
-      if (!at->committed && !at->awaits_lock) ApplyOwnerPosition(state, *at);
-      at->owner = client;
-      at->last_pull_ms = state.last_pull_timestamp;
-      at->idle_ms = state.last_consume_timestamp > 0 ? clock_ms - state.last_consume_timestamp : 0;
-      at->cached = state.cached_msg_count;
-    }
-    for (const auto& [queue, state] : info.mq_pop_table) {
-      for (GroupQueue& progress : snapshot.queues) {
-        if (!PopCovers(queue, group, progress.queue)) continue;
-        progress.owner = client;
-        progress.popped = true;
-        progress.last_pull_ms = std::max(progress.last_pull_ms, state.last_pop_timestamp);
-      }
-    }
-    for (const auto& [topic, status] : info.status_table) {
-      snapshot.ok_tps += status.consume_ok_tps;
-      snapshot.failed_tps += status.consume_failed_tps;
-    }
+    if (!found[i].ok() || !*found[i]) continue;
+    const GroupMembers& members = groups[i / brokers.size()];
+    GroupSnapshot& snapshot = *snapshots.at(members.group);
+    const bool broadcasts = members.connection.message_model == proto::MessageModel::kBroadcasting;
+    if (!(*found[i])->consume_enable) snapshot.disabled_brokers.push_back(requests[i].first.ToString());
+    if (broadcasts && !(*found[i])->consume_broadcast_enable)
+      snapshot.no_broadcast_brokers.push_back(requests[i].first.ToString());
   }
 }
 
-void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snapshot) {
-  const auto brokers = BrokersOfGroup(cluster, group, "");
-  if (!brokers.ok()) return;
-  for (const Endpoint& broker : *brokers) {
-    const auto runtime = cluster.admin().Call(&net::AdminStub::GetRuntimeStats, broker);
-    if (!runtime.ok()) {
-      ReportRejection(cluster, "scheduled retries", broker, runtime.status());
-      continue;
-    }
-    snapshot.scheduled_retries += CountScheduledRetries(cluster, group, broker, *runtime);
-    snapshot.scheduled_retries += CountTimedRetries(cluster, group, broker, *runtime);
-    const auto expired = runtime->table.find(StrCat("popExpiredInBacklog@", group));
-    if (expired != runtime->table.end())
-      snapshot.expired_in_backlog += ParseInt<int32_t>(expired->second).value_or(INT32_MAX);
-    // The broker also knows the members that did not respond, or that it expects to reconnect.
-    const auto hold = runtime->table.find(StrCat(proto::kFilterHoldKeyPrefix, group));
-    if (hold != runtime->table.end() && (!snapshot.same_subscriptions || TotalLag(snapshot) > 0)) {
-      snapshot.same_subscriptions = false;
-      snapshot.subscription_conflict = Printable(hold->second, 1024);
-      snapshot.filter_hold = true;
-    }
-    const auto unreadable = runtime->table.find("storeReadFailure");
-    if (unreadable != runtime->table.end())
-      snapshot.read_failure = StrCat(broker.ToString(), " ", Printable(unreadable->second, 512));
-    const auto oversized = runtime->table.find(StrCat("grpcOversized@", group));
-    if (oversized != runtime->table.end()) snapshot.oversized_message = Printable(oversized->second, 512);
-  }
-}
-
-Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& group) {
-  GroupSnapshot snapshot;
-  const auto members = ConsumersOfGroup(cluster, group);
-  ConsumeStatsQuery query{.group = group};
-  if (members.ok()) {
-    for (const auto& [topic, subscription] : members->subscription_table) query.subscribed.insert(topic);
-  }
-  const auto stats = ConsumeStatsToShow(cluster, query);
-  if (!stats.ok() && stats.status().code() != StatusCode::kNotFound) return stats.status();
-  const auto view = cluster.View();
-  if (!view.ok()) return view.status();
-  if (stats.ok()) {
-    snapshot.queues = QueuesOf(group, stats->stats);
-    snapshot.popping = stats->stats.popped_topics.has_value();
-    snapshot.delivered_tps = stats->stats.consume_tps;
-    snapshot.deleted_unread = stats->stats.deleted_unread.value_or(0);
-    snapshot.unknown = stats->unknown;
-    AddLiteTopics(cluster, group, LiteParentIn(stats->stats), snapshot);
-  }
-  if (members.ok()) {
-    snapshot.members = members->connection_set.size();
-    snapshot.duplicate_ids = DuplicateIds(*members);
-    AddFilters(*members, snapshot);
-    const auto infos = FetchRunningInfos(cluster, group, *members, {});
-    if (!infos.ok()) return infos.status();
-    snapshot.responding_members = infos->size();
-    snapshot.same_subscriptions = SameSubscriptions(*infos, cluster.env().clock().WallMillis());
-    if (members->message_model != proto::MessageModel::kBroadcasting) {
-      AddSubscriptionConflict(*infos, snapshot);
-    } else {
-      snapshot.no_broadcast_brokers =
-          BrokersWithout(&proto::SubscriptionGroupConfig::consume_broadcast_enable, cluster, group);
-    }
-    AddMembers(group, *infos, snapshot);
-  } else if (MembersAreUnknown(members.status()) &&
-             (!AdminConnection::Unreachable(members.status()) || !stats.ok())) {
-    // In the other cases, the brokers that responded have no members, which is conclusive because members
-    // register with every broker that they can reach.
-    return members.status();
-  }
-  if (stats.ok()) {
-    AddMessageAges(cluster, stats->brokers, {{group, &snapshot}});
-    AddLagGrowth(cluster, stats->brokers, {{group, &snapshot}});
-  }
-  AddDenials(cluster, *view, {{group, &snapshot}});
-  if (!stats.ok() && !members.ok() && snapshot.denial.empty()) return stats.status();
-  AddDeadLetters(cluster, *view, {{group, &snapshot}});
-  AddFifoTopics(cluster, *view, {{group, &snapshot}});
-  if (TotalLag(snapshot) > 0) snapshot.disabled_brokers = DisabledBrokers(cluster, group);
+GroupSnapshot SnapshotOfOffsets(Cluster& cluster, const std::string& group, const proto::ConsumeStats& stats,
+                                std::vector<std::string> unknown) {
+  GroupSnapshot snapshot{.queues = QueuesOf(group, stats),
+                         .popping = stats.popped_topics.has_value(),
+                         .delivered_tps = stats.consume_tps,
+                         .deleted_unread = stats.deleted_unread.value_or(0),
+                         .unknown = std::move(unknown)};
+  AddLiteTopics(cluster, group, LiteParentIn(stats), snapshot);
   return snapshot;
 }
 
-void ReportGap(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
-  if (error.wire_code() == proto::ResponseCode::kRequestCodeNotSupported) return;
-  cluster.observer().ReportIncomplete(StrCat(what, " are unknown: ", AtServer(broker, error).text()));
-}
-
-void AddDeadLetters(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots) {
-  std::vector<std::pair<Endpoint, std::string>> requests;
-  for (const Endpoint& broker : WithoutUnreachable(cluster, OneReplicaOfEachGroup(view))) {
-    for (const auto& [group, snapshot] : snapshots) requests.emplace_back(broker, DlqTopic(group));
-  }
-  const auto snapshot_of = [&snapshots](const std::string& topic) -> GroupSnapshot& {
-    return *snapshots.at(std::string(GroupOfRetryOrDlqTopic(topic)));
-  };
-  const int64_t now_ms = cluster.env().clock().WallMillis();
-  std::vector<std::pair<Endpoint, proto::SearchOffsetRequestHeader>> searches;
-  std::vector<int64_t> ends;
-  const auto stats = cluster.admin().CallEach(&net::AdminStub::GetTopicStats, requests);
-  for (size_t i = 0; i < requests.size(); ++i) {
-    const auto& [broker, topic] = requests[i];
-    if (stats[i].status().wire_code() == proto::ResponseCode::kTopicNotExist) continue;
-    if (!stats[i].ok()) {
-      ReportGap(cluster, "dead letters", broker, stats[i].status());
-      continue;
-    }
-    GroupSnapshot& snapshot = snapshot_of(topic);
-    for (const auto& [queue, range] : stats[i]->offset_table) {
-      snapshot.dead_letters += range.max_offset - range.min_offset;
-      // The clocks need to agree only within minutes.
-      const int64_t age_ms = std::max<int64_t>(now_ms - range.last_update_timestamp, 0);
-      if (range.max_offset <= range.min_offset || age_ms > kRecentDeadLettersMs) continue;
-      snapshot.dead_letter_age_ms = std::min(snapshot.dead_letter_age_ms, age_ms);
-      searches.push_back(
-          {broker, {.topic = topic, .queue_id = queue.queue_id, .timestamp = now_ms - kRecentDeadLettersMs}});
-      ends.push_back(range.max_offset);
-    }
-  }
-  const auto starts = cluster.admin().CallEach(&net::BrokerStub::SearchOffset, searches);
-  for (size_t i = 0; i < searches.size(); ++i) {
-    const auto& [broker, search] = searches[i];
-    if (starts[i].ok()) {
-      snapshot_of(search.topic).recent_dead_letters += std::max<int64_t>(ends[i] - *starts[i], 0);
-    } else {
-      ReportGap(cluster, "recent dead letters", broker, starts[i].status());
-    }
-  }
-}
-
+// For the groups that are offline or behind. It asks slaves too, whose gRPC endpoints may be the only ones
+// that the clients have reached.
 void AddDenials(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots) {
   std::vector<Endpoint> brokers;
   for (const auto& [name, broker] : view.broker_addr_table) {
@@ -540,6 +251,154 @@ void AddFifoTopics(Cluster& cluster, const proto::ClusterInfo& view, const Snaps
     for (const GroupQueue& progress : snapshot->queues) {
       if (snapshot->members > 0 && fifo_topics.contains(progress.queue.topic))
         snapshot->fifo_topic = progress.queue.topic;
+    }
+  }
+}
+
+// Adds all that the offsets do not show. One group and a list of groups both pass through here, so that they
+// get the same diagnosis.
+void CompleteSnapshots(Cluster& cluster, const proto::ClusterInfo& view, const std::vector<Endpoint>& brokers,
+                       const std::vector<GroupMembers>& groups, const SnapshotsByGroup& snapshots) {
+  const std::vector<RunningInfos> infos = FetchRunningInfos(cluster, groups);
+  const int64_t now_ms = cluster.env().clock().WallMillis();
+  for (size_t i = 0; i < groups.size(); ++i)
+    AddMemberReports(groups[i], infos[i], now_ms, *snapshots.at(groups[i].group));
+  const std::vector<Endpoint> responsive = WithoutUnreachable(cluster, brokers);
+  for (const auto& [group, broker] : AddMessageAges(cluster, responsive, snapshots)) {
+    std::vector<std::string>& unknown = snapshots.at(group)->unknown;
+    if (!std::ranges::contains(unknown, broker.ToString())) unknown.push_back(broker.ToString());
+  }
+  AddLagGrowth(cluster, brokers, snapshots);
+  AddDenials(cluster, view, snapshots);
+  AddDeadLetters(cluster, view, snapshots);
+  AddFifoTopics(cluster, view, snapshots);
+  AddDisabledBrokers(cluster, responsive, groups, snapshots);
+  const auto runtimes = cluster.admin().CallAll(&net::AdminStub::GetRuntimeStats, responsive);
+  for (size_t i = 0; i < responsive.size(); ++i) {
+    if (!runtimes[i].ok()) continue;  // AddRetries reports this.
+    for (const auto& [group, snapshot] : snapshots)
+      AddRuntimeNotes(group, responsive[i], *runtimes[i], *snapshot);
+  }
+}
+
+}  // namespace
+
+std::set<std::string> UncommittedGroups(Cluster& cluster, const std::vector<Endpoint>& brokers) {
+  std::set<std::string> groups;
+  auto histories =
+      cluster.admin().CallAll(&net::ConsoleStub::GetHistory, brokers, net::HistoryQuery{.span_ms = 0});
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    if (histories[i].ok()) {
+      groups.merge(histories[i]->uncommitted_groups);
+    } else {
+      ReportGap(cluster, "groups without offsets", brokers[i], histories[i].status());
+    }
+  }
+  return groups;
+}
+
+void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snapshot) {
+  const auto brokers = BrokersOfGroup(cluster, group, "");
+  if (!brokers.ok()) return;
+  for (const Endpoint& broker : *brokers) {
+    const auto runtime = cluster.admin().Call(&net::AdminStub::GetRuntimeStats, broker);
+    if (!runtime.ok()) {
+      ReportRejection(cluster, "scheduled retries", broker, runtime.status());
+      continue;
+    }
+    snapshot.scheduled_retries += CountScheduledRetries(cluster, group, broker, *runtime);
+    snapshot.scheduled_retries += CountTimedRetries(cluster, group, broker, *runtime);
+  }
+}
+
+std::vector<std::optional<GroupSnapshot>> SurveyGroups(Cluster& cluster,
+                                                       const std::vector<std::string>& groups) {
+  std::vector<std::optional<GroupSnapshot>> surveyed(groups.size());
+  const auto view = cluster.View();
+  if (!view.ok()) {
+    cluster.observer().ReportServerFailure(view.status());
+    return surveyed;
+  }
+  std::vector<std::optional<GroupTotals>> totals = SumUpGroups(cluster, groups);
+  SnapshotsByGroup snapshots;
+  std::vector<GroupMembers> members;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    if (!totals[i]) continue;
+    surveyed[i] = SnapshotOfOffsets(cluster, groups[i], totals[i]->stats, LostBrokers(*view));
+    snapshots[groups[i]] = &*surveyed[i];
+    members.push_back(std::move(totals[i]->members));
+  }
+  if (!snapshots.empty()) CompleteSnapshots(cluster, *view, OneReplicaOfEachGroup(*view), members, snapshots);
+  return surveyed;
+}
+
+Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& group) {
+  const auto connection = ConsumersOfGroup(cluster, group);
+  GroupMembers members{.group = group};
+  if (connection.ok()) members.connection = *connection;
+  const auto stats = ConsumeStatsToShow(cluster, {.group = group, .subscribed = SubscribedTopics(members)});
+  if (!stats.ok() && stats.status().code() != StatusCode::kNotFound) return stats.status();
+  // In the other cases, the brokers that responded have no members, which is conclusive because members
+  // register with every broker that they can reach.
+  if (MembersAreUnknown(connection.status()) &&
+      (!AdminConnection::Unreachable(connection.status()) || !stats.ok()))
+    return connection.status();
+  const auto view = cluster.View();
+  if (!view.ok()) return view.status();
+  const auto brokers = stats.ok() ? stats->brokers : BrokersOfGroup(cluster, group, "");
+  if (!brokers.ok()) return brokers.status();
+  members.relay = FirstResponsive(cluster, *brokers);
+  GroupSnapshot snapshot =
+      stats.ok() ? SnapshotOfOffsets(cluster, group, stats->stats, stats->unknown) : GroupSnapshot();
+  CompleteSnapshots(cluster, *view, *brokers, {members}, {{group, &snapshot}});
+  if (!stats.ok() && !connection.ok() && snapshot.denial.empty()) return stats.status();
+  return snapshot;
+}
+
+void ReportGap(Cluster& cluster, std::string_view what, const Endpoint& broker, const Status& error) {
+  if (error.wire_code() == proto::ResponseCode::kRequestCodeNotSupported) return;
+  cluster.observer().ReportIncomplete(StrCat(what, " are unknown: ", AtServer(broker, error).text()));
+}
+
+void AddDeadLetters(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots) {
+  std::vector<std::pair<Endpoint, std::string>> requests;
+  for (const Endpoint& broker : WithoutUnreachable(cluster, OneReplicaOfEachGroup(view))) {
+    for (const auto& [group, snapshot] : snapshots) requests.emplace_back(broker, DlqTopic(group));
+  }
+  const auto snapshot_of = [&snapshots](const std::string& topic) -> GroupSnapshot& {
+    return *snapshots.at(std::string(GroupOfRetryOrDlqTopic(topic)));
+  };
+  const int64_t now_ms = cluster.env().clock().WallMillis();
+  std::vector<std::pair<Endpoint, proto::SearchOffsetRequestHeader>> searches;
+  std::vector<int64_t> ends;
+  const auto stats = cluster.admin().CallEach(&net::AdminStub::GetTopicStats, requests);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    const auto& [broker, topic] = requests[i];
+    if (stats[i].status().wire_code() == proto::ResponseCode::kTopicNotExist) continue;
+    if (!stats[i].ok()) {
+      ReportGap(cluster, "dead letters", broker, stats[i].status());
+      snapshot_of(topic).dead_letters.reset();
+      continue;
+    }
+    GroupSnapshot& snapshot = snapshot_of(topic);
+    for (const auto& [queue, range] : stats[i]->offset_table) {
+      if (snapshot.dead_letters) *snapshot.dead_letters += range.max_offset - range.min_offset;
+      // The clocks need to agree only within minutes.
+      const int64_t age_ms = std::max<int64_t>(now_ms - range.last_update_timestamp, 0);
+      if (range.max_offset <= range.min_offset || age_ms > kRecentDeadLettersMs) continue;
+      snapshot.dead_letter_age_ms = std::min(snapshot.dead_letter_age_ms, age_ms);
+      searches.push_back(
+          {broker, {.topic = topic, .queue_id = queue.queue_id, .timestamp = now_ms - kRecentDeadLettersMs}});
+      ends.push_back(range.max_offset);
+    }
+  }
+  const auto starts = cluster.admin().CallEach(&net::BrokerStub::SearchOffset, searches);
+  for (size_t i = 0; i < searches.size(); ++i) {
+    const auto& [broker, search] = searches[i];
+    if (starts[i].ok()) {
+      snapshot_of(search.topic).recent_dead_letters += std::max<int64_t>(ends[i] - *starts[i], 0);
+    } else {
+      ReportGap(cluster, "recent dead letters", broker, starts[i].status());
     }
   }
 }

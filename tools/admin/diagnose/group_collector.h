@@ -22,39 +22,19 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
 // See proto::StatsHistory::uncommitted_groups. Reports a failure as incomplete.
 std::set<std::string> UncommittedGroups(Cluster& cluster, const std::vector<Endpoint>& brokers);
 
-// What the brokers know of a group. Except for UncommittedGroups, the snapshot lacks the members' reports and
-// `disabled_brokers`.
-struct SurveyedGroup {
-  GroupTotals totals;
-  GroupSnapshot snapshot;
-};
-// Queries many groups concurrently. Results and failures are as for SumUpGroups.
-std::vector<std::optional<SurveyedGroup>> SurveyGroups(Cluster& cluster,
+// Like CollectGroupSnapshot, for many groups concurrently. Results and failures are as for SumUpGroups.
+std::vector<std::optional<GroupSnapshot>> SurveyGroups(Cluster& cluster,
                                                        const std::vector<std::string>& groups);
 
-// Returns the brokers on which consumption is disabled for the group. Unresponsive brokers are skipped.
-std::vector<std::string> DisabledBrokers(Cluster& cluster, const std::string& group);
-
-// Merges the members' reports into the queues that the brokers reported. Does no I/O.
-void AddMembers(const std::string& group, const RunningInfos& infos, GroupSnapshot& snapshot);
-
-// Fills in `scheduled_retries` and `expired_in_backlog`. Counting scheduled retries scans at most 2,000
-// delayed messages per broker; retries beyond that limit, or on unresponsive brokers, are not counted.
+// Fills in `scheduled_retries`. It scans at most 2,000 delayed messages per broker; retries beyond that
+// limit, or on unresponsive brokers, are not counted.
 void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snapshot);
 
-// The following functions add what offsets do not show. Each asks about many groups concurrently, and tells
-// the observer what it could not find out.
 using SnapshotsByGroup = std::map<std::string, GroupSnapshot*>;
 
-// Fills in `dead_letters`, `recent_dead_letters` and `dead_letter_age_ms`.
+// Fills in `dead_letters`, `recent_dead_letters` and `dead_letter_age_ms`, and tells the observer what it
+// could not find out.
 void AddDeadLetters(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots);
-
-// Fills in `denial` for the groups that are offline or behind. It asks slaves too, whose gRPC endpoints may
-// be the only ones that the clients have reached.
-void AddDenials(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots);
-
-// Fills in `fifo_topic` for the groups that have members.
-void AddFifoTopics(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots);
 
 // Tells the observer that `what`, such as "pending timers", are unknown because of `error`. A broker that
 // does not support the request has nothing to report.

@@ -19,6 +19,8 @@ constexpr int64_t kBacklogExpiriesMin = 32;
 // A member that pops may hold this many messages without anything being wrong.
 constexpr int64_t kHeldPerMember = 32;
 constexpr int64_t kLongestJobMs = 900'000;  // The default consumeTimeout of Apache's push consumer.
+// A call is no ordinary long job if it takes this many times as long as the others.
+constexpr double kStuckCallFactor = 10;
 constexpr int64_t kDeadLettersMin = 3;
 constexpr int64_t kDeadLetterPauseMs = 600'000;
 
@@ -29,13 +31,6 @@ std::string Name(const MessageQueue& queue) {
 }
 
 int64_t Seconds(int64_t ms) { return ms / 1000; }
-
-const GroupQueue* StuckQueue(const GroupSnapshot& snapshot) {
-  for (const GroupQueue& queue : snapshot.queues) {
-    if (queue.cached > 0 && queue.idle_ms > kStuckConsumerMs) return &queue;
-  }
-  return nullptr;
-}
 
 // Returns the number of messages that the members hold if the group has never consumed a message although
 // some have waited for kFirstMessageMs. Returns 0 otherwise.
@@ -62,6 +57,43 @@ const GroupQueue* UnassignedQueue(const GroupSnapshot& snapshot) {
 std::string LagPhrase(int64_t lag) { return StrCat("lag is ", Pluralize(lag, "message")); }
 
 int64_t Undelivered(const GroupQueue& queue) { return std::max<int64_t>(queue.lag - queue.in_flight, 0); }
+
+bool IsOverdue(const GroupQueue& queue, int64_t held_ms) {
+  return held_ms > kStuckConsumerMs && static_cast<double>(held_ms) > kStuckCallFactor * queue.mean_call_ms;
+}
+
+// Pop is meant for long jobs, so there it takes other calls to compare with.
+bool HasStuckCall(const GroupQueue& queue) {
+  return IsOverdue(queue, queue.call_ms) &&
+         (!queue.popped || queue.mean_call_ms > 0 || queue.call_ms > kLongestJobMs);
+}
+
+bool HasStopped(const GroupQueue& queue) { return queue.cached > 0 && queue.idle_ms > kStuckConsumerMs; }
+
+// For owners that do not report their calls. The age of the message alone proves nothing, because the owner
+// may be working through an old backlog. It must also have caught up, or have stopped fetching.
+bool IsLeftBehind(const GroupSnapshot& snapshot, const GroupQueue& queue) {
+  if (queue.cached == 0 || queue.call_ms > 0 || !IsOverdue(queue, queue.waited_ms)) return false;
+  if (queue.finished_later < queue.cached || (!snapshot.filters.empty() && queue.cached > 1)) return false;
+  return Undelivered(queue) <= kHeldPerMember || queue.idle_ms > kFirstMessageMs;
+}
+
+GroupDiagnosis DiagnoseStuckQueue(const GroupQueue& queue) {
+  const std::string message = StrCat("offset ", queue.held_offset, queue.held_id.empty() ? "" : ", message ",
+                                     Printable(queue.held_id));
+  const std::string what =
+      HasStuckCall(queue)
+          ? StrCat("has been in one listener call for ", Seconds(queue.call_ms), " s, with ", message)
+      : HasStopped(queue)
+          ? StrCat("holds ", Pluralize(queue.cached, "message"), " and has consumed none for ",
+                   Seconds(queue.idle_ms), " s; the first is at ", message)
+          : StrCat("has finished later messages, but not the one at ", message, ", which is ",
+                   Seconds(queue.waited_ms), " s old");
+  return {GroupState::kStuck,
+          StrCat("stuck queue: ", Name(queue.queue), "; ", Printable(queue.owner), " ", what),
+          "find where the listener is blocked (for Java clients: mqadmin consumerStatus -s), and restart "
+          "that member"};
+}
 
 bool MakesProgress(const GroupSnapshot& snapshot) {
   return snapshot.ok_tps > 0 || snapshot.delivered_tps > 0;
@@ -320,14 +352,7 @@ GroupDiagnosis DiagnoseFromKnownState(const GroupSnapshot& snapshot) {
   if (!snapshot.same_subscriptions) return DiagnoseSubscriptions(snapshot);
   if (const auto diagnosis = DiagnoseLiteTopics(snapshot)) return *diagnosis;
   if (const auto diagnosis = DiagnoseConflicts(snapshot)) return *diagnosis;
-  if (const GroupQueue* stuck = StuckQueue(snapshot)) {
-    return {GroupState::kStuck,
-            StrCat("stuck queue: ", Name(stuck->queue), "; ", stuck->owner, " holds ",
-                   Pluralize(stuck->cached, "message"), " and has consumed none for ",
-                   Seconds(stuck->idle_ms), " s"),
-            "find where the listener is blocked (for Java clients: mqadmin consumerStatus -s), and restart "
-            "that member"};
-  }
+  if (const GroupQueue* stuck = StuckQueue(snapshot)) return DiagnoseStuckQueue(*stuck);
   if (const int64_t held = HeldWithoutProgress(snapshot); held > 0) {
     return {GroupState::kStuck,
             StrCat("no progress yet: ", LagPhrase(TotalLag(snapshot)), "; the listeners hold ", held,
@@ -374,6 +399,16 @@ bool PopCovers(const MessageQueue& popped, std::string_view group, const Message
 }
 
 bool IsOffline(const GroupSnapshot& snapshot) { return snapshot.members == 0 && !snapshot.popping; }
+
+const GroupQueue* StuckQueue(const GroupSnapshot& snapshot) {
+  auto found = std::ranges::find_if(snapshot.queues, HasStuckCall);
+  if (found == snapshot.queues.end()) {
+    found = std::ranges::find_if(snapshot.queues, [&snapshot](const GroupQueue& queue) {
+      return HasStopped(queue) || IsLeftBehind(snapshot, queue);
+    });
+  }
+  return found == snapshot.queues.end() ? nullptr : &*found;
+}
 
 bool IsBehind(const GroupSnapshot& snapshot) { return QueueBehind(snapshot) != nullptr; }
 

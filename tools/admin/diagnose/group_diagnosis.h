@@ -37,6 +37,12 @@ struct GroupQueue {
   bool popped = false;
   // Messages after the oldest unacknowledged one that have been acknowledged. Not included in `lag`.
   int64_t acknowledged_later = 0;
+  // The message that the owner has held longest. The id is empty if it is unknown.
+  int64_t held_offset = 0;
+  std::string held_id{};
+  int64_t call_ms = 0;  // How long its listener call has been running. Only OrbitMQ's SDK reports this.
+  int64_t finished_later = 0;  // Later offsets that the owner has consumed or filtered out.
+  double mean_call_ms = 0;     // Of the owner's calls that have recently returned; 0 if none has.
 };
 Json::Members ToJson(const GroupQueue& progress);
 
@@ -62,8 +68,8 @@ struct GroupSnapshot {
   std::set<std::string> strategies{};  // The names of their allocation strategies.
   double ok_tps = 0;                   // The sum over the listeners of all members.
   double failed_tps = 0;
-  double delivered_tps = 0;  // By the brokers, in the last minute.
-  int64_t dead_letters = 0;
+  double delivered_tps = 0;                 // By the brokers, in the last minute.
+  std::optional<int64_t> dead_letters = 0;  // nullopt if a broker did not tell.
   int64_t recent_dead_letters = 0;          // In the last kRecentDeadLettersMs.
   int64_t dead_letter_age_ms = INT64_MAX;   // Of the latest one, if it is recent.
   std::string denial{};                     // See proto::ConsumeStats::denied_consumer.
@@ -113,7 +119,7 @@ enum class GroupState : uint8_t {
 
 struct GroupDiagnosis {
   GroupState state = GroupState::kHealthy;
-  std::string text;      // A human-readable summary.
+  std::string text{};    // A human-readable summary.
   std::string remedy{};  // Empty if there is nothing to do.
 };
 
@@ -138,6 +144,8 @@ inline constexpr char kFilterHoldRemedy[] =
     "updateSubGroup -c CLUSTER -g GROUP --attributes +filter.hold=false";
 
 bool IsOffline(const GroupSnapshot& snapshot);
+// Returns a queue whose owner does not finish its oldest message, or null.
+const GroupQueue* StuckQueue(const GroupSnapshot& snapshot);
 // Whether messages have waited too long, other than those that a working group is processing or retrying.
 bool IsBehind(const GroupSnapshot& snapshot);
 // Describes the dead letters of a group that keeps producing them; empty for any other group.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,13 +23,19 @@ struct InvisibleMessages {
 
 struct GroupReport {
   std::string group;
-  GroupSnapshot snapshot;
-  InvisibleMessages invisible;
-  GroupDiagnosis diagnosis;
+  GroupSnapshot snapshot{};
+  InvisibleMessages invisible{};
+  GroupDiagnosis diagnosis{};
 };
 Json::Members ToJson(const GroupReport& report);
 
-// Fails like CollectGroupSnapshot. Turns on AdminConnection::CacheUnreachableServers.
-Result<GroupReport> ExplainGroup(Cluster& cluster, const std::string& group);
+// kState omits what cannot change the diagnosed state: scheduled retries, quotas and open transactions.
+enum class ReportDetail : uint8_t { kState, kEverything };
+// Fails like CollectGroupSnapshot. kEverything turns on AdminConnection::CacheUnreachableServers.
+Result<GroupReport> ExplainGroup(Cluster& cluster, const std::string& group,
+                                 ReportDetail detail = ReportDetail::kEverything);
+// The states of many groups. Results and failures are as for SumUpGroups.
+std::vector<std::optional<GroupReport>> ExplainGroups(Cluster& cluster,
+                                                      const std::vector<std::string>& groups);
 
 }  // namespace orbitmq::tools

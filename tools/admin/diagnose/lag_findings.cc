@@ -84,6 +84,7 @@ Finding LagFinding(const std::string& group, const GroupSnapshot& snapshot) {
   const char* cause = !snapshot.disabled_brokers.empty() ? "; its consumption is disabled"
                       : abandoned                        ? "; no member is connected"
                       : !snapshot.denial.empty()         ? "; a consumer is being denied access"
+                      : StuckQueue(snapshot) != nullptr  ? "; a listener is stuck"
                                                          : "";
   // Skipping loses messages, so it is only for a group that may be out of use.
   const MessageQueue& slowest = SlowestQueue(snapshot)->queue;
@@ -113,12 +114,10 @@ FindingList FindLaggingGroups(Cluster& cluster, const ClusterSnapshot& snapshot)
   FindingList findings;
   for (size_t i = 0; i < names.size(); ++i) {
     if (!groups[i]) continue;
-    GroupSnapshot& group = groups[i]->snapshot;
+    const GroupSnapshot& group = *groups[i];
     const bool behind = IsBehind(group);
     if (behind || (group.unknown.empty() && !group.lag_growth_unknown)) --unchecked_count;
-    if (!behind) continue;
-    group.disabled_brokers = DisabledBrokers(quiet, names[i]);
-    findings.push_back(LagFinding(names[i], group));
+    if (behind) findings.push_back(LagFinding(names[i], group));
   }
   if (unchecked_count > 0) {
     cluster.observer().ReportIncomplete(

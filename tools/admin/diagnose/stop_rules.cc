@@ -65,7 +65,7 @@ StopVerdict VerdictOfTally(const std::string& group, ReplicaTally tally) {
 
 StopVerdict JudgeMajority(std::span<const ControllerState> controllers,
                           std::optional<std::string_view> without) {
-  StopVerdict verdict{.role = "controller", .reason = "the controllers have no leader"};
+  StopVerdict verdict{.role = "controller", .reason = std::string(WhyNoLeader(controllers))};
   const ControllerState* leader = LeaderOf(controllers);
   int64_t remaining = 0;
   for (const ControllerState& controller : controllers) {

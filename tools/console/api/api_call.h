@@ -39,12 +39,12 @@ class ApiCall final {
   bool dry_run() const { return cluster_.dry_run(); }
 
   // A change calls these before it acts. `what` completes the sentence "This will ...".
-  void Describe(std::string what) { description_ = std::move(what); }
+  void Describe(std::string what) { report_.set_description(std::move(what)); }
   // Appends an mqadmin command that has the same effect.
   void AddCommand(std::string_view name, const CommandOptions& options);
   // For a change that no command line can express. Shows the reason as a shell comment.
   void OmitCommand(std::string_view reason) { command_ = "# " + std::string(reason); }
-  const std::string& description() const { return description_; }
+  std::string description() const { return report_.description(); }
   const std::string& command() const { return command_; }
 
   // The value of a parameter as that of an option; null if the request lacks it.
@@ -64,7 +64,6 @@ class ApiCall final {
   const Parameters parameters_;
   Workspace::Lease lease_;
   Cluster cluster_;
-  std::string description_;
   std::string command_;
 };
 
@@ -85,6 +84,7 @@ struct Route {
 };
 
 std::vector<Route> AccessRoutes();
+std::vector<Route> AuditRoutes();
 std::vector<Route> BrokerRoutes();
 std::vector<Route> ClusterRoutes();
 std::vector<Route> DeadLetterRoutes();
@@ -92,6 +92,7 @@ std::vector<Route> GroupRoutes();
 std::vector<Route> MessageRoutes();
 std::vector<Route> PendingRoutes();
 std::vector<Route> PermissionRoutes();
+std::vector<Route> QuotaRoutes();
 std::vector<Route> TopicRoutes();
 
 }  // namespace orbitmq::tools::console

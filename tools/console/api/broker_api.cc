@@ -69,7 +69,7 @@ ApiResult GetBrokers(ApiCall& call) {
   const auto rows =
       call.workspace().Cached<std::vector<Row>>("brokers", call.report(), [&] { return LoadBrokers(call); });
   if (!rows.ok()) return rows.status();
-  return PageOf(call.parameters(), **rows);
+  return PageOf(call.parameters(), **rows, {"brokerName", "address"});
 }
 
 ApiResult GetSettings(ApiCall& call) {
@@ -88,7 +88,7 @@ ApiResult GetSettings(ApiCall& call) {
                     {"description", about ? about->description : Json()},
                     {"reloadable", about ? about->reloadable : Json()}});
   }
-  return PageOf(call.parameters(), rows);
+  return PageOf(call.parameters(), rows, {"key"});
 }
 
 ApiResult PutSetting(ApiCall& call) {
@@ -143,7 +143,7 @@ ApiResult GetConnections(ApiCall& call) {
                            {"group", group},
                            {"internal", IsInternalClientGroup(group)}});
   }
-  return PageOf(call.parameters(), rows);
+  return PageOf(call.parameters(), rows, {"role", "group", "clientId", "address"});
 }
 
 ApiResult GetArchive(ApiCall& call) {
@@ -205,15 +205,29 @@ ApiResult Drain(ApiCall& call) {
                                    quiet_seconds ? std::optional(StrCat(*quiet_seconds, "s")) : std::nullopt},
                                   {"", wait ? std::optional<std::string>("wait") : std::nullopt}});
   if (call.dry_run()) return ToJson(InspectDrain(call.cluster(), options.broker_name));
+  if (call.report().Interrupted())
+    return Status(StatusCode::kCancelled, "stopped before it changed anything");
   if (Status revoked = SetWritePermission(call.cluster(), plan->target, WritePermission::kRevoked);
       !revoked.ok())
     return revoked.Annotate("not all replicas have stopped accepting writes; drain again, or resume writes");
   const DrainResult result = AwaitDrained(call.cluster(), options);
   for (const auto& [destination, count] : result.moved.by_destination)
     call.report().ReportStep(StrCat("moved ", Pluralize(count, "timer message"), " to ", destination));
+  if (result.resumed) {
+    call.report().Cancel();
+    return Status(StatusCode::kCancelled, "writes were resumed, which has ended this drain");
+  }
   Json::Members members = ToJson(result.status);
   members.emplace_back("safeToStop", result.safe_to_stop);
   return members;
+}
+
+ApiResult GetDrain(ApiCall& call) {
+  const auto target = FindDrainTarget(call.cluster(), call.parameters().Text("brokerName"));
+  if (!target.ok()) return target.status();
+  const auto status = call.workspace().Cached<DrainStatus>(
+      "drain/" + target->name, call.report(), [&] { return InspectDrain(call.cluster(), target->name); });
+  return ToJson(**status);
 }
 
 ApiResult ResumeWrites(ApiCall& call) {
@@ -222,6 +236,8 @@ ApiResult ResumeWrites(ApiCall& call) {
   call.Describe(StrCat("restore the write permission of ", target->name, " on ",
                        Pluralize(std::ssize(target->replicas), "replica")));
   call.AddCommand("drainBroker", {{"brokerName", target->name}, {"", "undo"}});
+  // Any drain ends once it sees the permission, but one that is still planning would revoke it afterwards.
+  if (!call.dry_run()) call.workspace().CancelJobs(StrCat("/replica-groups/", target->name, "/drain"));
   if (Status granted = SetWritePermission(call.cluster(), *target, WritePermission::kGranted); !granted.ok())
     return granted;
   return Json::Members();
@@ -248,6 +264,7 @@ std::vector<Route> BrokerRoutes() {
            kChange,
            HandOver,
            {Required(TextParameter("broker"))}},
+          {"GET", "/replica-groups/{brokerName}/drain", kQuery, GetDrain, {}, "Draining a replica group"},
           {"POST",
            "/replica-groups/{brokerName}/drain",
            kJob,

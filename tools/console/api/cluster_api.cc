@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// The overview of a cluster, its history, quotas and jobs.
+// The overview of a cluster, its history, and jobs.
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "common/base/strings.h"
-#include "tools/admin/actions/quotas.h"
 #include "tools/admin/client/name_checks.h"
 #include "tools/admin/diagnose/cluster_collector.h"
 #include "tools/admin/diagnose/limit_findings.h"
 #include "tools/admin/diagnose/replica_health.h"
 #include "tools/admin/diagnose/server_versions.h"
-#include "tools/admin/query/security/access_queries.h"
-#include "tools/admin/query/security/quota_queries.h"
 #include "tools/console/api/api_call.h"
 
 namespace orbitmq::tools::console {
@@ -133,56 +131,21 @@ ApiResult GetHistory(ApiCall& call) {
   return Json::Members{{"samples", *samples}};
 }
 
-ApiResult GetQuota(ApiCall& call) {
-  const auto masters = call.cluster().AllMasters();
-  if (!masters.ok()) return masters.status();
-  call.cluster().ReportOmittedGroups();
-  std::vector<Json> items;
-  for (const auto& [broker, list] : ListQuotas(call.cluster(), *masters)) {
-    if (!list.ok() && !AdminConnection::Unreachable(list.status())) return list.status();
-    if (!list.ok()) call.report().ReportServerFailure(list.status());
-    for (const proto::QuotaStatus& status : list.ok() ? list->quotas : std::vector<proto::QuotaStatus>()) {
-      if (status.quota.kind != call.parameters().Text("kind") ||
-          status.quota.name != call.parameters().Text("name"))
-        continue;
-      for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
-        if (status.quota.limits.*limit.value == 0) continue;
-        items.push_back(Json::Object(ToJson(broker, status, limit)));
-      }
-    }
-  }
-  return Json::Members{{"items", Json::Array(items)}};
-}
-
-ApiResult PutQuota(ApiCall& call) {
-  const Parameters& parameters = call.parameters();
-  proto::UpdateQuotaRequestHeader update{.kind = parameters.Text("kind"), .name = parameters.Text("name")};
-  const auto cluster = call.ClusterName();
-  if (!cluster.ok()) return cluster.status();
-  CommandOptions options = {{"clusterName", *cluster}, {update.kind, update.name}};
-  for (const proto::QuotaLimit& limit : proto::kQuotaLimits) {
-    if (!parameters.Has(limit.name)) continue;
-    const auto value = ParseQuotaValue(limit, parameters.Text(limit.name));
-    if (!value.ok()) return value.status();
-    update.*limit.update = *value;
-    options.emplace_back(limit.name, parameters.Text(limit.name));
-  }
-  if (Status valid = CheckQuotaUpdate(update); !valid.ok()) return valid;
-  const auto masters = call.cluster().MastersOf(*cluster);
-  if (!masters.ok()) return masters.status();
-  call.Describe(StrCat("change the quota of ", update.kind, " ", update.name, " on each broker"));
-  call.AddCommand("updateQuota", options);
-  const auto apply = [&](const Endpoint& master) { return UpdateQuota(call.cluster(), master, update); };
-  const auto targets = BrokersToChange(call.cluster(), *masters, proto::kQuotasTable);
-  if (Status changed = call.cluster().ApplyToEach(targets, apply).status(); !changed.ok()) return changed;
-  return Json::Members();
-}
-
 Result<std::shared_ptr<Report>> JobOf(ApiCall& call) {
   auto job = call.workspace().FindJob(call.parameters().Integer("job").value_or(0));
   if (job == nullptr)
     return Status(StatusCode::kNotFound, "there is no such job; the console keeps only recent ones");
   return job;
+}
+
+ApiResult GetJobs(ApiCall& call) {
+  std::vector<Json> items;
+  for (const auto& [id, job] : call.workspace().Jobs() | std::views::reverse) {
+    Json::Members members = job.report->JobSummary();
+    members.insert(members.end(), {{"job", id}, {"path", job.path}, {"startedMs", job.started_ms}});
+    items.push_back(Json::Object(members));
+  }
+  return Json::Members{{"items", Json::Array(items)}};
 }
 
 ApiResult GetJob(ApiCall& call) {
@@ -202,13 +165,10 @@ ApiResult CancelJob(ApiCall& call) {
 
 std::vector<Route> ClusterRoutes() {
   using enum Route::Kind;
-  std::vector<Parameter> quota = {TextParameter("cluster")};
-  for (const proto::QuotaLimit& limit : proto::kQuotaLimits) quota.push_back(TextParameter(limit.name));
   return {{"GET", "/overview", kQuery, GetOverview},
           {"GET", "/clusters", kQuery, GetClusterNames, {TextParameter("topic"), TextParameter("group")}},
           {"GET", "/history", kQuery, GetHistory, {IntParameter("since")}},
-          {"GET", "/quotas/{kind}/{name}", kQuery, GetQuota, {}, "Quotas"},
-          {"PUT", "/quotas/{kind}/{name}", kChange, PutQuota, quota, "Quotas"},
+          {"GET", "/jobs", kLocal, GetJobs},
           {"GET", "/jobs/{job}", kLocal, GetJob, {IntParameter("offset")}},
           {"DELETE", "/jobs/{job}", kLocal, CancelJob}};
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lists, diagnoses and changes consumer groups, their offsets and their in-flight messages.
 #include <algorithm>
+#include <set>
+#include <span>
 
 #include "common/base/strings.h"
 #include "common/base/time_text.h"
@@ -34,23 +36,31 @@ Status UnknownGroup(const std::string& group) {
   return {StatusCode::kNotFound, StrCat("there is no consumer group ", Printable(group))};
 }
 
-std::vector<Row> GroupRows(Cluster& cluster, const GroupTable& configs,
-                           const std::vector<std::string>& names) {
-  const std::vector<std::optional<SurveyedGroup>> groups = SurveyGroups(cluster, names);
+Row GroupRow(const GroupReport& report) {
+  const GroupSnapshot& snapshot = report.snapshot;
+  std::set<std::string_view> topics;
+  for (const GroupQueue& queue : snapshot.queues) {
+    if (!IsRetryTopic(queue.queue.topic)) topics.insert(queue.queue.topic);
+  }
+  const int64_t age_ms = LagAgeMs(snapshot);
+  return {{"name", report.group},
+          {"state", GroupStateName(report.diagnosis.state)},
+          {"members", snapshot.members},
+          {"topics", topics.size()},
+          {"outPerSecond", snapshot.delivered_tps},
+          {"lag", TotalLag(snapshot)},
+          {"lagAgeMs", age_ms > 0 ? age_ms : Json()}};
+}
+
+std::vector<Row> GroupRows(ApiCall& call, const std::vector<std::string>& names) {
+  const auto reports = NamesOnly(call.parameters()) ? std::vector<std::optional<GroupReport>>(names.size())
+                                                    : ExplainGroups(call.cluster(), names);
   std::vector<Row> rows;
   for (size_t i = 0; i < names.size(); ++i) {
-    const std::optional<SurveyedGroup>& group = groups[i];
-    const GroupState state = !group                                ? GroupState::kUnknown
-                             : configs.at(names[i]).consume_enable ? DiagnoseGroup(group->snapshot).state
-                                                                   : GroupState::kDisabled;
-    const int64_t age_ms = group ? LagAgeMs(group->snapshot) : 0;
-    rows.push_back({{"name", names[i]},
-                    {"state", GroupStateName(state)},
-                    {"members", group ? group->totals.members : Json()},
-                    {"topics", group ? group->totals.topics : Json()},
-                    {"outPerSecond", group ? group->totals.stats.consume_tps : Json()},
-                    {"lag", group ? TotalLag(group->snapshot) : Json()},
-                    {"lagAgeMs", age_ms > 0 ? age_ms : Json()}});
+    Row& row = rows.emplace_back(GroupRow(
+        reports[i].value_or(GroupReport{.group = names[i], .diagnosis = {.state = GroupState::kUnknown}})));
+    if (reports[i]) continue;
+    for (auto& [name, value] : std::span(row).subspan(2)) value = Json();
   }
   return rows;
 }
@@ -60,8 +70,7 @@ ApiResult GetGroups(ApiCall& call) {
   if (!groups.ok()) return groups.status();
   std::vector<std::string> names;
   for (const auto& [name, config] : **groups) names.push_back(name);
-  return PageOfNames(call, "groups/totals", names,
-                     [&](const auto& page) { return GroupRows(call.cluster(), **groups, page); });
+  return PageOfNames(call, "groups/totals", names, [&](const auto& page) { return GroupRows(call, page); });
 }
 
 Json MembersToJson(Cluster& cluster, const std::string& group) {
@@ -79,12 +88,13 @@ ApiResult GetGroup(ApiCall& call) {
     const auto groups = CachedGroups(call);
     if (!groups.ok()) return report.status();
     if (!(*groups)->contains(group)) return UnknownGroup(group);
-    report = GroupReport{
-        .group = group,
-        .snapshot = {},
-        .invisible = {},
-        .diagnosis = {GroupState::kOffline, "the group has no members and has committed no offset",
-                      "start a consumer in this group"}};
+    const std::optional<GroupReport> listed = ExplainGroups(call.cluster(), {group}).front();
+    if (!listed) return Status(StatusCode::kUnavailable, "not all brokers have reported on the group");
+    report = *listed;
+    if (report->diagnosis.state == GroupState::kOffline) {
+      report->diagnosis = {GroupState::kOffline, "the group has no members and has committed no offset",
+                           "start a consumer in this group"};
+    }
   }
   if (!report.ok()) return report.status();
   call.workspace().history().Watch(group, call.cluster().env().clock().WallMillis());
@@ -187,28 +197,44 @@ ApiResult ResetOffsets(ApiCall& call) {
                         })}};
 }
 
-Result<HeldMessages> SelectInFlight(ApiCall& call) {
-  const Parameters& parameters = call.parameters();
-  return FindInFlightMessages(call.cluster(),
-                              {{.consumer_group = parameters.Text("group"),
-                                .topic = parameters.Text("topic"),
-                                .holder = parameters.Text("holder"),
-                                .queue_id = parameters.Int32("queueId"),
-                                .offset = parameters.Integer("offset"),
-                                .min_age_millis = parameters.Integer("olderThanSeconds").value_or(0) * 1000,
-                                .max_count = parameters.Int32("limit").value_or(100)},
-                               parameters.Text("brokerName")});
+InFlightSelection InFlightOf(const Parameters& parameters) {
+  return {{.consumer_group = parameters.Text("group"),
+           .topic = parameters.Text("topic"),
+           .holder = parameters.Text("holder"),
+           .queue_id = parameters.Int32("queueId"),
+           .offset = parameters.Integer("offset"),
+           .min_age_millis = parameters.Integer("olderThanSeconds").value_or(0) * 1000,
+           .max_count = parameters.Int32("limit").value_or(100)},
+          parameters.Text("brokerName")};
 }
 
 ApiResult GetInFlight(ApiCall& call) {
-  const auto held = SelectInFlight(call);
+  InFlightSelection selection = InFlightOf(call.parameters());
+  const auto from = CursorValues(call.parameters(), 5);
+  if (!from.ok()) return from.status();
+  if (!from->empty()) {
+    const auto pop_time = ParseInt<int64_t>((*from)[0]), offset = ParseInt<int64_t>((*from)[4]);
+    const auto queue_id = ParseInt<int32_t>((*from)[3]);
+    if (!pop_time || pop_time == INT64_MAX || !queue_id || !offset) return InvalidCursor();
+    selection.filter.from_pop_time = *pop_time;
+    selection.from_broker = (*from)[1];
+    selection.filter.from_topic = (*from)[2];
+    selection.filter.from_queue_id = *queue_id;
+    selection.filter.from_offset = *offset;
+  }
+  const auto held = FindInFlightMessages(call.cluster(), selection);
   if (!held.ok()) return held.status();
-
-  return Json::Members{{"items", Json::ArrayOf(held->oldest)}, {"total", held->total}};
+  Json cursor;
+  if (!held->oldest.empty() && held->total > std::ssize(held->oldest)) {
+    const auto& [broker_name, broker, last] = held->oldest.back();
+    cursor = CursorOf(
+        {StrCat(last.pop_time), broker_name, last.topic, StrCat(last.queue_id), StrCat(last.offset + 1)});
+  }
+  return Json::Members{{"items", Json::ArrayOf(held->oldest)}, {"total", held->total}, {"cursor", cursor}};
 }
 
 ApiResult ReleaseInFlight(ApiCall& call) {
-  const auto held = SelectInFlight(call);
+  const auto held = FindInFlightMessages(call.cluster(), InFlightOf(call.parameters()));
   if (!held.ok()) return held.status();
   if (held->oldest.empty()) return Status(StatusCode::kNotFound, "no matching message is in flight");
   const std::string group = call.parameters().Text("group");
@@ -241,28 +267,31 @@ std::vector<Route> GroupRoutes() {
                                             TextParameter("holder"),
                                             IntParameter("olderThanSeconds", 0, INT32_MAX),
                                             IntParameter("limit", 1, proto::kInFlightPerRequestMax)};
-  return {{"GET", "/groups", kQuery, GetGroups,
-           ListParameters("name|state|members|topics|outPerSecond|lag|lagAgeMs")},
-          {"GET", "/groups/{group}", kQuery, GetGroup},
-          {"DELETE", "/groups/{group}", kChange, DeleteGroup, {cluster, BoolParameter("removeOffset")}},
-          {"GET", "/groups/{group}/history", kQuery, GetGroupHistory, {IntParameter("since")}},
-          {"GET", "/groups/{group}/settings", kQuery, GetGroupSettings},
-          {"PUT",
-           "/groups/{group}/settings",
-           kChange,
-           PutGroupSettings,
-           {cluster, BoolParameter("consumeEnable"), BoolParameter("consumeMessageOrderly"),
-            IntParameter("retryMaxTimes", 0, INT32_MAX), TextParameter("attributes"),
-            BoolParameter("onlyCreate")}},
-          {"POST",
-           "/groups/{group}/reset",
-           kChange,
-           ResetOffsets,
-           {Required(TextParameter("topic")), Required(ChoiceParameter("to", "oldest|newest|time")),
-            IntParameter("time")}},
-          {"GET", "/groups/{group}/in-flight", kQuery, GetInFlight, in_flight, "Listing in-flight messages"},
-          {"POST", "/groups/{group}/in-flight/release", kChange, ReleaseInFlight, in_flight,
-           "Releasing in-flight messages"}};
+  std::vector<Parameter> in_flight_page = in_flight;
+  in_flight_page.push_back(TextParameter("cursor"));
+  return {
+      {"GET", "/groups", kQuery, GetGroups,
+       ListParameters("name|state|members|topics|outPerSecond|lag|lagAgeMs", {BoolParameter("namesOnly")})},
+      {"GET", "/groups/{group}", kQuery, GetGroup},
+      {"DELETE", "/groups/{group}", kChange, DeleteGroup, {cluster, BoolParameter("removeOffset")}},
+      {"GET", "/groups/{group}/history", kQuery, GetGroupHistory, {IntParameter("since")}},
+      {"GET", "/groups/{group}/settings", kQuery, GetGroupSettings},
+      {"PUT",
+       "/groups/{group}/settings",
+       kChange,
+       PutGroupSettings,
+       {cluster, BoolParameter("consumeEnable"), BoolParameter("consumeMessageOrderly"),
+        IntParameter("retryMaxTimes", 0, INT32_MAX), TextParameter("attributes"),
+        BoolParameter("onlyCreate")}},
+      {"POST",
+       "/groups/{group}/reset",
+       kChange,
+       ResetOffsets,
+       {Required(TextParameter("topic")), Required(ChoiceParameter("to", "oldest|newest|time")),
+        IntParameter("time")}},
+      {"GET", "/groups/{group}/in-flight", kQuery, GetInFlight, in_flight_page, "Listing in-flight messages"},
+      {"POST", "/groups/{group}/in-flight/release", kChange, ReleaseInFlight, in_flight,
+       "Releasing in-flight messages"}};
 }
 
 }  // namespace orbitmq::tools::console

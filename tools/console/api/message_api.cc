@@ -6,6 +6,7 @@
 
 #include "common/base/base64.h"
 #include "common/base/strings.h"
+#include "common/base/time_text.h"
 #include "common/base/utf8.h"
 #include "common/message/message_id.h"
 #include "common/message/names.h"
@@ -17,7 +18,7 @@
 #include "tools/admin/query/messages/message_browser.h"
 #include "tools/admin/query/messages/message_lookup.h"
 #include "tools/admin/text/plural.h"
-#include "tools/console/api/api_call.h"
+#include "tools/console/api/paging.h"
 
 namespace orbitmq::tools::console {
 namespace {
@@ -48,7 +49,7 @@ Result<BrowseCursor> DecodeCursor(const std::string& topic, std::string_view tex
     if (fields.size() == 3) broker_name = FromHex(fields[2]);
     const auto queue_id = ParseInt<int32_t>(fields[0]);
     const auto offset = fields.size() > 1 ? ParseInt<int64_t>(fields[1]) : std::nullopt;
-    if (!broker_name || !queue_id || !offset) return UsageError("cursor must be that of an earlier response");
+    if (!broker_name || !queue_id || !offset) return InvalidCursor();
     cursor[{topic, *broker_name, *queue_id}] = *offset;
   }
   return cursor;
@@ -60,7 +61,7 @@ ApiResult BrowseTopic(ApiCall& call) {
   BrowseQuery query{.topic = parameters.Text("topic"),
                     .broker_name = parameters.Text("brokerName"),
                     .queue_id = parameters.Int32("queueId"),
-                    .backwards = start == "newest",
+                    .backwards = parameters.Bool("backwards").value_or(start == "newest"),
                     .offset = parameters.Integer("offset"),
                     .body_text = parameters.Text("body"),
                     .count_max = static_cast<size_t>(parameters.Integer("limit").value_or(50))};
@@ -74,6 +75,7 @@ ApiResult BrowseTopic(ApiCall& call) {
     query.topic = LiteQueueName(query.topic, parameters.Text("liteTopic"));
   }
   if (start == "newest" || start == "tail") query.start = QueueEdge::kEnd;
+  if (Status valid = CheckEpochMillis(parameters.Integer("time").value_or(0)); !valid.ok()) return valid;
   if (start == "time") query.start = *parameters.Integer("time");
   auto cursor = DecodeCursor(query.topic, parameters.Text("cursor"));
   if (!cursor.ok()) return cursor.status();
@@ -342,9 +344,9 @@ std::vector<Route> MessageRoutes() {
        kQuery,
        BrowseTopic,
        {ChoiceParameter("start", "newest|oldest|time|offset|tail"), IntParameter("time"),
-        IntParameter("offset"), TextParameter("brokerName"), IntParameter("queueId", 0, INT32_MAX),
-        TextParameter("liteTopic"), TextParameter("tag"), TextParameter("sql"), TextParameter("body"),
-        TextParameter("cursor"), IntParameter("limit", 1, 500)}},
+        IntParameter("offset"), BoolParameter("backwards"), TextParameter("brokerName"),
+        IntParameter("queueId", 0, INT32_MAX), TextParameter("liteTopic"), TextParameter("tag"),
+        TextParameter("sql"), TextParameter("body"), TextParameter("cursor"), IntParameter("limit", 1, 500)}},
       {"POST",
        "/topics/{topic}/messages",
        kChange,

@@ -13,44 +13,76 @@ namespace {
 
 bool Descending(const Parameters& parameters) { return parameters.Text("order") == "desc"; }
 
-template <class T>
-std::span<const T> Window(const Parameters& parameters, const std::vector<T>& all) {
-  const size_t offset = std::min(static_cast<size_t>(parameters.Integer("offset").value_or(0)), all.size());
-  const auto limit = static_cast<size_t>(parameters.Integer("limit").value_or(50));
-  return std::span(all).subspan(offset, std::min(limit, all.size() - offset));
+std::string_view MemberText(const Row& row, std::string_view name) {
+  const auto found = std::ranges::find(row, name, &Row::value_type::first);
+  return found == row.end() ? std::string_view("null") : found->second.text();
 }
 
-// Unknown values come last in both directions.
-void SortRows(const Parameters& parameters, std::vector<const Row*>& rows) {
-  struct Keyed {
-    bool unknown;
-    std::pair<double, std::string_view> key;
-    const Row* row;
-  };
-  const std::string member = parameters.Text("sort");
-  std::vector<Keyed> keyed;
-  for (const Row* row : rows) {
-    const auto found = std::ranges::find(*row, member, &Row::value_type::first);
-    const std::string_view text = found == row->end() ? std::string_view("null") : found->second.text();
-    keyed.push_back({text == "null", {ParseDouble(text).value_or(0), text}, row});
+// The place of a row in its list, from the JSON texts of "internal", the sorted member and the identity.
+class SortKey final {
+ public:
+  explicit SortKey(const std::vector<std::string_view>& texts) {
+    for (const std::string_view text : texts) values_.emplace_back(ParseDouble(text).value_or(0), text);
   }
-  std::ranges::stable_sort(keyed, [descending = Descending(parameters)](const Keyed& a, const Keyed& b) {
-    if (a.unknown != b.unknown) return b.unknown;
-    return descending ? b.key < a.key : a.key < b.key;
-  });
-  for (size_t i = 0; i < rows.size(); ++i) rows[i] = keyed[i].row;
+  // What belongs to the user's applications comes first, and unknown values last, in both directions.
+  bool Precedes(const SortKey& other, bool descending) const {
+    if (rank() != other.rank()) return rank() < other.rank();
+    if (values_[1] != other.values_[1]) return descending == (other.values_[1] < values_[1]);
+    return std::ranges::lexicographical_compare(std::span(values_).subspan(2),
+                                                std::span(other.values_).subspan(2));
+  }
+  std::string cursor() const {
+    std::vector<std::string> texts;
+    for (const auto& [number, text] : values_) texts.emplace_back(text);
+    return CursorOf(texts);
+  }
+
+ private:
+  std::pair<bool, bool> rank() const { return {values_[0].second == "true", values_[1].second == "null"}; }
+
+  std::vector<std::pair<double, std::string_view>> values_;
+};
+
+// `first` is the index at which the cursor points. cursor_at(i) points at the i-th entry of `all`.
+template <class T, class CursorAt, class Items>
+Json::Members PageFrom(const Parameters& parameters, std::span<const T> all, size_t first, CursorAt cursor_at,
+                       Items items) {
+  const auto limit = static_cast<size_t>(parameters.Integer("limit").value_or(50));
+  first += std::min(static_cast<size_t>(parameters.Integer("offset").value_or(0)), all.size() - first);
+  const size_t end = std::min(first + limit, all.size());
+  return {{"items", items(all.subspan(first, end - first))},
+          {"total", all.size()},
+          {"offset", first},
+          {"cursor", end < all.size() ? cursor_at(all[end]) : Json()},
+          {"previous", first > limit ? cursor_at(all[first - limit]) : Json()}};
 }
 
 }  // namespace
 
+std::string CursorOf(const std::vector<std::string>& values) { return ToHex(Join(values, "\n")); }
+
+Status InvalidCursor() { return UsageError("cursor must be that of an earlier response"); }
+
+Result<std::vector<std::string>> CursorValues(const Parameters& parameters, size_t count) {
+  if (!parameters.Has("cursor")) return std::vector<std::string>();
+  const auto text = FromHex(parameters.Text("cursor"));
+  if (!text) return InvalidCursor();
+  const std::vector<std::string_view> values = Split(*text, '\n');
+  if (values.size() != count) return InvalidCursor();
+  return std::vector<std::string>(values.begin(), values.end());
+}
+
 std::vector<Parameter> ListParameters(std::string_view sort_keys, std::vector<Parameter> others) {
   others.insert(others.end(),
                 {TextParameter("q"), ChoiceParameter("sort", sort_keys), ChoiceParameter("order", "asc|desc"),
-                 IntParameter("offset"), IntParameter("limit", 1, 500)});
+                 TextParameter("cursor"), IntParameter("offset"), IntParameter("limit", 1, 500)});
   return others;
 }
 
-Json::Members PageOf(const Parameters& parameters, const std::vector<Row>& rows) {
+ApiResult PageOf(const Parameters& parameters, const std::vector<Row>& rows,
+                 std::initializer_list<std::string_view> identity) {
+  const auto cursor = CursorValues(parameters, 2 + identity.size());
+  if (!cursor.ok()) return cursor.status();
   // Both sides are escaped in the same way.
   const std::string quoted = AsciiLower(Json(parameters.Text("q")).text());
   const std::string wanted = quoted.substr(1, quoted.size() - 2);
@@ -58,38 +90,58 @@ Json::Members PageOf(const Parameters& parameters, const std::vector<Row>& rows)
     const std::string& text = member.second.text();
     return text.starts_with('"') && AsciiLower(text).find(wanted) != std::string::npos;
   };
-  std::vector<const Row*> selected;
+  using Entry = std::pair<SortKey, const Row*>;
+  const std::string sort = parameters.Text("sort");
+  std::vector<Entry> selected;
   for (const Row& row : rows) {
-    if (wanted.empty() || std::ranges::any_of(row, matches)) selected.push_back(&row);
+    if (!wanted.empty() && std::ranges::none_of(row, matches)) continue;
+    std::vector<std::string_view> texts = {MemberText(row, "internal"), MemberText(row, sort)};
+    for (const std::string_view name : identity) texts.push_back(MemberText(row, name));
+    selected.emplace_back(SortKey(texts), &row);
   }
-  if (parameters.Has("sort")) SortRows(parameters, selected);
-  // What belongs to the user's applications comes first, in any order.
-  std::stable_partition(selected.begin(), selected.end(), [](const Row* row) {
-    const auto internal = std::ranges::find(*row, "internal", &Row::value_type::first);
-    return internal == row->end() || internal->second.text() != "true";
-  });
-  return {{"items",
-           Json::ArrayOf(Window(parameters, selected), [](const Row* row) { return Json::Object(*row); })},
-          {"total", selected.size()}};
+  const auto precedes = [descending = Descending(parameters)](const SortKey& a, const SortKey& b) {
+    return a.Precedes(b, descending);
+  };
+  std::ranges::stable_sort(selected, precedes, &Entry::first);
+  const auto first = cursor->empty()
+                         ? selected.begin()
+                         : std::ranges::lower_bound(selected, SortKey({cursor->begin(), cursor->end()}),
+                                                    precedes, &Entry::first);
+  return PageFrom<Entry>(
+      parameters, selected, static_cast<size_t>(first - selected.begin()),
+      [](const Entry& entry) { return Json(entry.first.cursor()); },
+      [](auto page) {
+        return Json::ArrayOf(page, [](const Entry& one) { return Json::Object(*one.second); });
+      });
 }
 
-Json::Members PageOfNames(ApiCall& call, const std::string& key, const std::vector<std::string>& names,
-                          const DescribeNames& describe) {
+ApiResult PageOfNames(ApiCall& call, const std::string& key, const std::vector<std::string>& names,
+                      const DescribeNames& describe) {
   const Parameters& parameters = call.parameters();
   if (parameters.Text("sort", "name") != "name") {
+    if (NamesOnly(parameters)) return UsageError("namesOnly needs sort=name");
     const auto rows =
         call.workspace().Cached<std::vector<Row>>(key, call.report(), [&] { return describe(names); });
-    return PageOf(parameters, **rows);
+    return PageOf(parameters, **rows, {"name"});
   }
+  const auto cursor = CursorValues(parameters, 1);
+  if (!cursor.ok()) return cursor.status();
   const std::string wanted = AsciiLower(parameters.Text("q"));
   std::vector<std::string_view> selected;
   for (const std::string& name : names) {
     if (wanted.empty() || AsciiLower(name).find(wanted) != std::string::npos) selected.push_back(name);
   }
-  if (Descending(parameters)) std::ranges::reverse(selected);
-  const auto page = Window(parameters, selected);
-  return {{"items", Json::ArrayOf(describe({page.begin(), page.end()}), Json::Object)},
-          {"total", selected.size()}};
+  const bool descending = Descending(parameters);
+  if (descending) std::ranges::reverse(selected);
+  const auto first = std::ranges::partition_point(selected, [&](std::string_view name) {
+    return !cursor->empty() && (descending ? name > cursor->front() : name < cursor->front());
+  });
+  return PageFrom<std::string_view>(
+      parameters, selected, static_cast<size_t>(first - selected.begin()),
+      [](std::string_view name) { return Json(CursorOf({std::string(name)})); },
+      [&](auto page) {
+        return Json::ArrayOf(describe({page.begin(), page.end()}), Json::Object);
+      });
 }
 
 }  // namespace orbitmq::tools::console

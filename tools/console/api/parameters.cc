@@ -64,6 +64,7 @@ Status Parameters::Add(std::span<const Parameter> declared, std::string_view nam
 
 Result<Parameters> Parameters::Parse(std::span<const Parameter> declared, const WebRequest& request) {
   Parameters parameters;
+  parameters.is_refresh_ = !request.Header("x-refresh").empty();
   if (request.method == "GET" || request.method == "DELETE") {
     if (!request.body.empty())
       return UsageError("this request takes its parameters in the query, not in a body");

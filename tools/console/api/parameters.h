@@ -50,6 +50,9 @@ class Parameters final {
     values_[std::string(name)] = std::move(value);
   }
 
+  // Whether a page repeats a request on its own, which it tells with the header X-Refresh.
+  bool is_refresh() const { return is_refresh_; }
+
   bool Has(std::string_view name) const { return values_.contains(name); }
   std::string Text(std::string_view name, std::string_view fallback = {}) const;
   std::optional<int64_t> Integer(std::string_view name) const;
@@ -68,6 +71,7 @@ class Parameters final {
 
   std::map<std::string, std::string, std::less<>> values_;
   std::shared_ptr<const Body> body_;
+  bool is_refresh_ = false;
 };
 
 }  // namespace orbitmq::tools::console

@@ -8,6 +8,7 @@
 #include "tools/admin/actions/transactions.h"
 #include "tools/admin/query/messages/pending_timers.h"
 #include "tools/console/api/paging.h"
+#include "tools/console/http/limits.h"
 
 namespace orbitmq::tools::console {
 namespace {
@@ -46,21 +47,34 @@ ApiResult GetTimerCounts(ApiCall& call) {
   if (!queried.ok()) return queried;
   std::vector<Row> rows;
   for (const auto& [topic, count] : pending) rows.push_back({{"topic", topic}, {"pending", count}});
-  return PageOf(call.parameters(), rows);
+  return PageOf(call.parameters(), rows, {"topic"});
 }
 
 ApiResult GetTimers(ApiCall& call) {
   const Parameters& parameters = call.parameters();
-  const auto list =
-      ListPendingTimers(call.cluster(), {parameters.Text("topic"), parameters.Integer("from").value_or(0),
-                                         static_cast<size_t>(parameters.Integer("limit").value_or(50))});
+  PendingTimerQuery query{parameters.Text("topic"),
+                          {parameters.Integer("from").value_or(0)},
+                          static_cast<size_t>(parameters.Integer("limit").value_or(50))};
+  const auto from = CursorValues(parameters, 3);
+  if (!from.ok()) return from.status();
+  if (!from->empty()) {
+    const auto due_ms = ParseInt<int64_t>((*from)[0]), offset = ParseInt<int64_t>((*from)[2]);
+    if (due_ms.value_or(-1) < 0 || due_ms == INT64_MAX || offset.value_or(-1) < 0) return InvalidCursor();
+    query.from = {*due_ms, (*from)[1], *offset};
+  }
+  const auto list = ListPendingTimers(call.cluster(), query);
   if (!list.ok()) return list.status();
   const auto to_json = [](const PendingTimerList::Entry& entry) {
     Json::Members members = ToJson(entry);
     members.emplace_back("commitLogOffset", entry.timer.commit_log_offset);
     return Json::Object(members);
   };
-  return Json::Members{{"items", Json::ArrayOf(list->entries, to_json)}, {"more", list->truncated}};
+  const std::optional<TimerPosition>& next = list->next;
+  return Json::Members{
+      {"items", Json::ArrayOf(list->entries, to_json)},
+      {"more", next.has_value()},
+      {"cursor",
+       next ? CursorOf({StrCat(next->due_ms), next->broker_name, StrCat(next->queue_offset)}) : Json()}};
 }
 
 ApiResult RecallPendingTimer(ApiCall& call) {
@@ -72,13 +86,28 @@ ApiResult RecallPendingTimer(ApiCall& call) {
   return Json::Members();
 }
 
-ApiResult GetTransactions(ApiCall& call) {
+// A broker lists only so many at a time.
+Result<proto::OpenTransactionList> OldestTransactions(Cluster& cluster, const Endpoint& master,
+                                                      proto::OpenTransactionsRequestHeader filter) {
+  auto all = ListOpenTransactions(cluster, master, filter);
+  while (all.ok() && !all->transactions.empty() &&
+         std::ssize(all->transactions) < std::min(all->count, limits::kConsoleTransactionsMax)) {
+    filter.from_offset = all->transactions.back().queue_offset + 1;
+    const auto next = ListOpenTransactions(cluster, master, filter);
+    if (!next.ok()) return next;
+    if (next->transactions.empty() || next->transactions.front().queue_offset < filter.from_offset) break;
+    all->transactions.append_range(next->transactions);
+  }
+  return all;
+}
+
+Result<std::vector<Row>> LoadTransactions(ApiCall& call, const std::string& producer_group) {
   std::vector<Row> rows;
-  const proto::OpenTransactionsRequestHeader filter{.producer_group =
-                                                        call.parameters().Text("producerGroup")};
   const Status queried = ForEachMaster(
       call.cluster(),
-      [&](const Endpoint& master) { return ListOpenTransactions(call.cluster(), master, filter); },
+      [&](const Endpoint& master) {
+        return OldestTransactions(call.cluster(), master, {.producer_group = producer_group});
+      },
       [&](const Endpoint& master, const proto::OpenTransactionList& list) {
         for (const proto::OpenTransactionEntry& open : list.transactions)
           rows.emplace_back(ToJson(master, open)).emplace_back("commitLogOffset", open.commit_log_offset);
@@ -88,7 +117,15 @@ ApiResult GetTransactions(ApiCall& call) {
         }
       });
   if (!queried.ok()) return queried;
-  return PageOf(call.parameters(), rows);
+  return rows;
+}
+
+ApiResult GetTransactions(ApiCall& call) {
+  const std::string group = call.parameters().Text("producerGroup");
+  const auto rows = call.workspace().Cached<std::vector<Row>>("transactions/" + group, call.report(),
+                                                              [&] { return LoadTransactions(call, group); });
+  if (!rows.ok()) return rows.status();
+  return PageOf(call.parameters(), **rows, {"broker", "commitLogOffset"});
 }
 
 ApiResult EndTransaction(ApiCall& call) {
@@ -116,7 +153,7 @@ std::vector<Route> PendingRoutes() {
            "/topics/{topic}/timers",
            kQuery,
            GetTimers,
-           {IntParameter("from"), IntParameter("limit", 1, 1000)},
+           {IntParameter("from"), TextParameter("cursor"), IntParameter("limit", 1, 1000)},
            "Listing timer messages"},
           {"POST",
            "/topics/{topic}/timers/recall",
@@ -124,7 +161,7 @@ std::vector<Route> PendingRoutes() {
            RecallPendingTimer,
            {Required(TextParameter("handle"))}},
           {"GET", "/transactions", kQuery, GetTransactions,
-           ListParameters("ageMs|topic|producerGroup|checks", {TextParameter("producerGroup")}),
+           ListParameters("ageMs|storedMs|topic|producerGroup|checks", {TextParameter("producerGroup")}),
            "Listing open transactions"},
           {"POST",
            "/transactions/end",

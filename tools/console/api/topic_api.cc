@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lists, shows and changes topics.
 #include <algorithm>
+#include <memory>
 #include <set>
 
 #include "common/base/strings.h"
@@ -13,6 +14,7 @@
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/cluster/stats_history.h"
 #include "tools/admin/query/groups/lite_view.h"
+#include "tools/admin/query/security/quota_queries.h"
 #include "tools/admin/query/topics/inventory.h"
 #include "tools/admin/query/topics/topic_retention.h"
 #include "tools/admin/query/topics/topic_view.h"
@@ -24,8 +26,19 @@
 namespace orbitmq::tools::console {
 namespace {
 
-std::vector<Row> TopicRows(ApiCall& call, const LagsByTopic& lags, const std::vector<std::string>& names) {
-  const std::vector<std::optional<TopicTotals>> totals = SumUpTopics(call.cluster(), names);
+std::shared_ptr<const LagsByTopic> CachedLags(ApiCall& call) {
+  return *call.workspace().Cached<LagsByTopic>("topics/lags", call.report(), [&] {
+    auto found = FindLargestLags(call.cluster());
+    if (!found.ok()) call.report().Warn(found.status().Annotate("the lags are unknown").text());
+    return found.ok() ? *std::move(found) : LagsByTopic();
+  });
+}
+
+std::vector<Row> TopicRows(ApiCall& call, const std::vector<std::string>& names) {
+  const bool brief = NamesOnly(call.parameters()) || names.empty();
+  const auto lags = brief ? std::make_shared<const LagsByTopic>() : CachedLags(call);
+  const auto totals =
+      brief ? std::vector<std::optional<TopicTotals>>(names.size()) : SumUpTopics(call.cluster(), names);
   std::vector<Row> rows;
   for (size_t i = 0; i < names.size(); ++i) {
     const std::optional<TopicTotals>& sum = totals[i];
@@ -33,7 +46,7 @@ std::vector<Row> TopicRows(ApiCall& call, const LagsByTopic& lags, const std::ve
                     {"queues", sum ? sum->queues : Json()},
                     {"messages", sum ? sum->messages : Json()},
                     {"storedBytes", sum ? Json(sum->stored_bytes) : Json()},
-                    {"lag", lags.contains(names[i]) ? lags.at(names[i]) : Json()},
+                    {"lag", lags->contains(names[i]) ? lags->at(names[i]) : Json()},
                     {"inPerSecond", sum ? sum->in_per_second : Json()},
                     {"lastWriteMs", Json::Time(sum ? sum->last_write_ms : 0)}});
   }
@@ -60,13 +73,7 @@ ApiResult GetTopics(ApiCall& call) {
   for (const ListedTopic& topic : **topics) {
     if (kind == "all" || kind == kKindNames[static_cast<size_t>(topic.kind)]) names.push_back(topic.name);
   }
-  const auto lags = call.workspace().Cached<LagsByTopic>("topics/lags", call.report(), [&] {
-    auto found = FindLargestLags(call.cluster());
-    if (!found.ok()) call.report().Warn(found.status().Annotate("the lags are unknown").text());
-    return found.ok() ? *std::move(found) : LagsByTopic();
-  });
-  return PageOfNames(call, "topics/" + kind, names,
-                     [&](const auto& page) { return TopicRows(call, **lags, page); });
+  return PageOfNames(call, "topics/" + kind, names, [&](const auto& page) { return TopicRows(call, page); });
 }
 
 // The broker's retention time applies to a topic without its own. Reading it needs a right on the cluster.
@@ -110,15 +117,17 @@ ApiResult GetTopic(ApiCall& call) {
                                     {"archived", archived},
                                     {"attributes", Json::ObjectOf(config->attributes)}}));
   }
-  auto traffic = TrafficOfTopic(cluster, topic);
+  const auto traffic = TrafficOfTopic(cluster, topic);
   if (!traffic.ok()) return traffic.status();
-  // Unlike the statistics, this rate needs no right on the cluster.
-  if (traffic->in.tps == 0) traffic->in.tps = stats->topic_put_tps;
   const auto queue_to_json = [](const auto& entry) {
     return Json::Object(ToJson(entry.first, entry.second));
   };
   Json::Members members = ToJson(*traffic);
+  // Unlike the statistics, this rate needs no right on the cluster.
+  if (traffic->in.tps == 0)
+    std::ranges::find(members, "inPerSecond", &Row::value_type::first)->second = stats->topic_put_tps;
   members.emplace_back("storedBytes", FetchStoredBytes(cluster, BrokersOfRoute(*route), topic));
+  members.emplace_back("rejectedBy", Json::ArrayOf(FindRejectingQuotas(cluster, topic)));
   members.emplace_back("brokers", Json::Array(brokers));
   members.emplace_back("queues", Json::ArrayOf(stats->offset_table, queue_to_json));
   return members;
@@ -271,7 +280,8 @@ std::vector<Route> TopicRoutes() {
   const Parameter cluster = TextParameter("cluster");
   return {{"GET", "/topics", kQuery, GetTopics,
            ListParameters("name|queues|messages|storedBytes|lag|inPerSecond|lastWriteMs",
-                          {ChoiceParameter("kind", "application|retry|deadLetter|system|all")})},
+                          {ChoiceParameter("kind", "application|retry|deadLetter|system|all"),
+                           BoolParameter("namesOnly")})},
           {"GET", "/topics/{topic}", kQuery, GetTopic},
           {"GET",
            "/topics/{topic}/history",

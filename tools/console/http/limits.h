@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 namespace orbitmq::limits {
 
@@ -37,6 +38,9 @@ inline constexpr size_t kConsoleJobsPerUserMax = 8;
 inline constexpr size_t kConsoleJobOutcomesMax = 10'000;
 // A response omits further warnings and steps.
 inline constexpr size_t kConsoleReportLinesMax = 50;
+
+// Of more open transactions on one broker, only the oldest are listed.
+inline constexpr int64_t kConsoleTransactionsMax = 20'000;
 
 // A replica that is no longer registered is shown as down for this long, unless controllers know better.
 // Further replicas are not remembered.

@@ -16,8 +16,6 @@ namespace orbitmq::tools::console {
 namespace {
 
 constexpr int64_t kHourMs = 3'600'000;
-// Each denied request adds a line to the broker's audit log.
-constexpr Duration kPauseAfterDenial = std::chrono::minutes(10);
 
 Json ClusterSample(const HistoryPoint& point) {
   return Json::Object({{"timeMs", point.time_ms},
@@ -47,14 +45,12 @@ void History::Append(std::deque<TimedJson>& samples, TimedJson sample) {
 
 void History::Sample(Cluster& cluster) {
   const int64_t now_ms = cluster.env().clock().WallMillis();
-  if (cluster.env().clock().Monotonic() >= next_broker_query_) SampleBrokers(cluster, now_ms);
+  SampleBrokers(cluster, now_ms);
   std::vector<std::string> watched;
   {
     const MutexLock lock(mutex_);
     std::erase_if(groups_, [now_ms](const auto& group) { return group.second.until_ms < now_ms; });
-    for (const auto& [name, group] : groups_) {
-      if (!group.denied) watched.push_back(name);
-    }
+    for (const auto& [name, group] : groups_) watched.push_back(name);
   }
   for (const std::string& group : watched) {
     if (!cluster.observer().Interrupted()) SampleGroup(cluster, group, now_ms);
@@ -83,8 +79,6 @@ void History::SampleBrokers(Cluster& cluster, int64_t now_ms) {
   if (out) {
     denial.clear();
     SampleTotalLag(cluster, now_ms);
-  } else if (!denial.empty()) {
-    next_broker_query_ = cluster.env().clock().Monotonic() + kPauseAfterDenial;
   }
   const MutexLock lock(mutex_);
   if (out) has_extensions_ = extensions;
@@ -154,7 +148,6 @@ void History::SampleGroup(Cluster& cluster, const std::string& group, int64_t no
   const MutexLock lock(mutex_);
   const auto watched = groups_.find(group);
   if (watched == groups_.end()) return;
-  watched->second.denied = stats.status().code() == StatusCode::kPermissionDenied;
   Append(watched->second.samples, {now_ms, GroupSample(point)});
 }
 
@@ -163,7 +156,6 @@ void History::Watch(const std::string& group, int64_t now_ms) {
   if (!groups_.contains(group) && groups_.size() >= limits::kConsoleWatchedGroupsMax)
     groups_.erase(
         std::ranges::min_element(groups_, {}, [](const auto& other) { return other.second.viewed_ms; }));
-  groups_[group].denied = false;
   groups_[group].viewed_ms = now_ms;
   groups_[group].until_ms = now_ms + kHourMs;
 }

@@ -46,7 +46,6 @@ class History final {
   struct WatchedGroup {
     int64_t viewed_ms = 0;  // 0 for a group that is watched only because it lags.
     int64_t until_ms = 0;
-    bool denied = false;  // Not sampled until its page loads, because each denial is audited.
     std::deque<TimedJson> samples;
   };
   static void Append(std::deque<TimedJson>& samples, TimedJson sample);
@@ -55,7 +54,6 @@ class History final {
   void SampleGroup(Cluster& cluster, const std::string& group, int64_t now_ms);
 
   // These belong to the sampling thread.
-  MonoTime next_broker_query_{};
   MonoTime next_lag_query_{};
   std::optional<int64_t> total_lag_;
 

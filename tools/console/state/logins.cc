@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <set>
+#include <vector>
 
 #include <openssl/rand.h>
 
@@ -59,6 +60,7 @@ std::shared_ptr<Workspace> Logins::NewWorkspace(ClientCredentials credentials) c
   AdminConnection::Options options = cluster_;
   options.credentials = std::move(credentials);
   options.on_notice = nullptr;
+  options.denials = std::make_shared<DenialMemory>();
   return std::make_shared<Workspace>(env_, std::move(options), replicas_);
 }
 
@@ -157,18 +159,25 @@ Result<std::string> Logins::StartSession(std::shared_ptr<Workspace> workspace,
                                          std::set<std::string> verifiers) {
   const MonoTime now = env_.clock().Monotonic();
   std::string token = RandomToken();
+  std::vector<std::shared_ptr<Workspace>> alive;  // A workspace is destroyed without the lock.
+  std::shared_ptr<Workspace> existing;
   const MutexLock lock(mutex_);
   std::set<const Workspace*> workspaces;
   std::multimap<MonoTime, std::string> own_tokens;
-  std::shared_ptr<Workspace> existing;
+  // A job keeps its workspace alive, so its user finds it again after logging out.
+  std::erase_if(recent_workspaces_, [](const auto& other) { return other.expired(); });
+  for (const auto& recent : recent_workspaces_) {
+    alive.push_back(recent.lock());
+    if (alive.back() != nullptr && alive.back()->options().credentials == workspace->options().credentials)
+      existing = alive.back();
+  }
   for (const auto& [other_token, session] : sessions_) {
     workspaces.insert(session.workspace.get());
-    if (session.workspace->options().credentials != workspace->options().credentials) continue;
-    existing = session.workspace;
-    own_tokens.emplace(session.last_used, other_token);
+    if (session.workspace == existing) own_tokens.emplace(session.last_used, other_token);
   }
-  if (existing == nullptr && workspaces.size() >= limits::kConsoleUsersMax)
+  if (own_tokens.empty() && workspaces.size() >= limits::kConsoleUsersMax)
     return Status(StatusCode::kBusy, "too many users are logged in to this console; try again later");
+  if (existing == nullptr) recent_workspaces_.push_back(workspace);
   if (own_tokens.size() >= limits::kConsoleSessionsPerUserMax) sessions_.erase(own_tokens.begin()->second);
   sessions_[token] = {existing != nullptr ? existing : workspace, now, now, std::move(verifiers)};
   return token;
@@ -227,6 +236,7 @@ void Logins::Maintain() {
     Workspace::Lease lease(*workspace);
     Report report(stopping_);
     Cluster cluster(lease.admin(), report);
+    lease.admin().set_replay_denials(true);
     workspace->history().Sample(cluster);
   }
 }

@@ -75,6 +75,7 @@ class Logins final {
   std::atomic<bool> probed_{false};
   Mutex mutex_;
   std::map<std::string, Session> sessions_ ORBITMQ_GUARDED_BY(mutex_);
+  std::vector<std::weak_ptr<Workspace>> recent_workspaces_ ORBITMQ_GUARDED_BY(mutex_);
   struct Failures {
     MonoTime forgotten_at{};
     int32_t count = 0;  // Since the last login or long pause.

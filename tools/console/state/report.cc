@@ -77,19 +77,37 @@ bool Report::finished() const {
   return succeeded_.has_value();
 }
 
+void Report::set_description(std::string what) {
+  const MutexLock lock(mutex_);
+  description_ = std::move(what);
+}
+
+std::string Report::description() const {
+  const MutexLock lock(mutex_);
+  return description_;
+}
+
+Json::Members Report::SummaryLocked() const {
+  const char* state = !succeeded_   ? "running"
+                      : cancelled_  ? "cancelled"
+                      : *succeeded_ ? "succeeded"
+                                    : "failed";
+  return {{"state", state},        {"description", Json::TextOrNull(description_)},
+          {"progress", progress_}, {"done", done_},
+          {"total", total_},       {"result", result_}};
+}
+
+Json::Members Report::JobSummary() const {
+  const MutexLock lock(mutex_);
+  return SummaryLocked();
+}
+
 Json::Members Report::JobState(size_t first_outcome) const {
   const MutexLock lock(mutex_);
-  const char* state = !succeeded_   ? "running"
-                      : *succeeded_ ? "succeeded"
-                      : cancelled_  ? "cancelled"
-                                    : "failed";
-  return {
-      {"state", state},
-      {"progress", progress_},
-      {"done", done_},
-      {"total", total_},
-      {"outcomes", Json::ArrayOf(std::span(outcomes_).subspan(std::min(first_outcome, outcomes_.size())))},
-      {"result", result_}};
+  Json::Members members = SummaryLocked();
+  members.emplace_back(
+      "outcomes", Json::ArrayOf(std::span(outcomes_).subspan(std::min(first_outcome, outcomes_.size()))));
+  return members;
 }
 
 }  // namespace orbitmq::tools::console

@@ -32,7 +32,14 @@ class Report final : public AdminObserver {
   void ReportOutcomes(const ChangeOutcomes& outcomes) override;
   bool Interrupted() const override { return cancelled_ || stopping_; }
 
-  void Cancel() { cancelled_ = true; }
+  // What the change does. It completes the sentence "This will ...".
+  void set_description(std::string what);
+  std::string description() const;
+
+  // Has no effect on a job that has ended.
+  void Cancel() {
+    if (!finished()) cancelled_ = true;
+  }
   std::vector<std::string> warnings() const;
   std::vector<std::string> steps() const;
 
@@ -43,15 +50,19 @@ class Report final : public AdminObserver {
   // Ends a job, with the body that the response to a short request would have had.
   void Finish(bool succeeded, Json result);
   bool finished() const;
-  // The state of a job, with its outcomes from the index `first_outcome` on.
+  Json::Members JobSummary() const;
+  // The same with the job's outcomes from the index `first_outcome` on.
   Json::Members JobState(size_t first_outcome) const;
 
  private:
+  Json::Members SummaryLocked() const ORBITMQ_REQUIRES(mutex_);
+
   const std::atomic<bool>& stopping_;
   std::atomic<bool> cancelled_{false};
   mutable Mutex mutex_;
   std::vector<std::string> warnings_ ORBITMQ_GUARDED_BY(mutex_);
   std::vector<std::string> steps_ ORBITMQ_GUARDED_BY(mutex_);
+  std::string description_ ORBITMQ_GUARDED_BY(mutex_);
   std::string progress_ ORBITMQ_GUARDED_BY(mutex_);
   int64_t done_ ORBITMQ_GUARDED_BY(mutex_) = 0;
   std::optional<int64_t> total_ ORBITMQ_GUARDED_BY(mutex_);

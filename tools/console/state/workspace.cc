@@ -26,6 +26,7 @@ Workspace::Lease::Lease(Workspace& workspace) : workspace_(workspace) {
   }
   admin_->set_timeout(workspace.options_.timeout);
   admin_->CacheUnreachableServers();
+  admin_->set_replay_denials(false);
 }
 
 Workspace::Lease::~Lease() {
@@ -61,23 +62,35 @@ void Workspace::DropExpiredCacheEntries() {
   std::erase_if(cache_, [now](const auto& entry) { return entry.second.expires <= now; });
 }
 
-Result<int64_t> Workspace::AddJob(std::shared_ptr<Report> job) {
+Result<int64_t> Workspace::AddJob(std::string path, std::shared_ptr<Report> report) {
+  const int64_t now_ms = env_.clock().WallMillis();
   const MutexLock lock(mutex_);
   if (jobs_.size() >= limits::kConsoleJobsPerUserMax) {
     const auto oldest =
-        std::ranges::find_if(jobs_, [](const auto& other) { return other.second->finished(); });
+        std::ranges::find_if(jobs_, [](const auto& other) { return other.second.report->finished(); });
     if (oldest == jobs_.end())
       return Status(StatusCode::kBusy, "too many jobs are running; wait for one to finish");
     jobs_.erase(oldest);
   }
-  jobs_[++last_job_id_] = std::move(job);
+  jobs_[++last_job_id_] = {std::move(path), now_ms, std::move(report)};
   return last_job_id_;
 }
 
 std::shared_ptr<Report> Workspace::FindJob(int64_t id) const {
   const MutexLock lock(mutex_);
   const auto found = jobs_.find(id);
-  return found == jobs_.end() ? nullptr : found->second;
+  return found == jobs_.end() ? nullptr : found->second.report;
+}
+
+std::map<int64_t, Workspace::Job> Workspace::Jobs() const {
+  const MutexLock lock(mutex_);
+  return jobs_;
+}
+
+void Workspace::CancelJobs(std::string_view path) {
+  for (const auto& [id, job] : Jobs()) {
+    if (job.path == path) job.report->Cancel();
+  }
 }
 
 }  // namespace orbitmq::tools::console

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -64,8 +65,15 @@ class Workspace final {
   void ClearCache();
   void DropExpiredCacheEntries();
 
+  struct Job {
+    std::string path;  // Of its request, below /api/v1.
+    int64_t started_ms = 0;
+    std::shared_ptr<Report> report;
+  };
   // Returns the job's id, or kBusy if too many jobs are running.
-  Result<int64_t> AddJob(std::shared_ptr<Report> job);
+  Result<int64_t> AddJob(std::string path, std::shared_ptr<Report> report);
+  std::map<int64_t, Job> Jobs() const;
+  void CancelJobs(std::string_view path);
   // Null if the job is unknown.
   std::shared_ptr<Report> FindJob(int64_t id) const;
 
@@ -88,7 +96,7 @@ class Workspace final {
   std::vector<std::unique_ptr<AdminConnection>> idle_clients_ ORBITMQ_GUARDED_BY(mutex_);
   std::map<std::string, CacheEntry> cache_ ORBITMQ_GUARDED_BY(mutex_);
   MonoTime cache_cleared_ ORBITMQ_GUARDED_BY(mutex_){};
-  std::map<int64_t, std::shared_ptr<Report>> jobs_ ORBITMQ_GUARDED_BY(mutex_);
+  std::map<int64_t, Job> jobs_ ORBITMQ_GUARDED_BY(mutex_);
   int64_t last_job_id_ ORBITMQ_GUARDED_BY(mutex_) = 0;
 };
 

@@ -24,14 +24,14 @@ export class ApiError extends Error {
 }
 
 /** Resolves to the response's body, or rejects with an ApiError. Undefined parameters are omitted. */
-export async function request(method, path, parameters = {}, signal = undefined) {
+export async function request(method, path, parameters = {}, {signal, headers} = {}) {
   const inBody = method === 'POST' || method === 'PUT';
   let response;
   try {
     response = await fetch(`/api/v1${path}${inBody ? '' : queryString(parameters)}`, {
       method,
       signal,
-      headers: method === 'GET' ? {} : {'Content-Type': 'application/json'},
+      headers: method === 'GET' ? headers : {'Content-Type': 'application/json'},
       body: inBody ? JSON.stringify(parameters) : undefined,
     });
   } catch {

@@ -7,13 +7,15 @@ import {brokerPage, brokersPage, connectionsPage, settingsPage} from './pages/br
 import {browserPage, liteTopicPage} from './pages/browser.js';
 import {deadLetterGroupsPage, deadLettersPage} from './pages/dead_letters.js';
 import {groupPage, groupsPage} from './pages/group.js';
+import {jobsPage} from './pages/jobs.js';
 import {loginPage} from './pages/login.js';
 import {messagePage, pendingMessagePage, searchPage} from './pages/message.js';
 import {overviewPage} from './pages/overview.js';
 import {timerTopicsPage, timersPage, transactionsPage} from './pages/pending.js';
+import {quotasPage} from './pages/quotas.js';
 import {aclsPage, auditPage, usersPage} from './pages/security.js';
 import {topicPage, topicsPage} from './pages/topics.js';
-import {leavePage, matchPath} from './router.js';
+import {leavePage, matchPath, restoreScroll} from './router.js';
 import {empty, errorNotice, link} from './widgets.js';
 
 const PAGES = {
@@ -36,6 +38,8 @@ const PAGES = {
   '/brokers/:broker': brokerPage,
   '/brokers/:broker/configuration': settingsPage,
   '/brokers/:broker/connections': connectionsPage,
+  '/quotas': quotasPage,
+  '/jobs': jobsPage,
   '/security': usersPage,
   '/security/acls': aclsPage,
   '/security/audit': auditPage,
@@ -77,7 +81,7 @@ async function show() {
     (root.querySelector('[autocomplete=username]') ?? root.querySelector('main')).focus({
       preventScroll: true,
     });
-  scrollTo(0, 0);
+  restoreScroll();
 }
 
 addEventListener('popstate', show);

@@ -120,7 +120,7 @@ class ChangeDialog {
   }
 
   async #apply(method, path, parameters, values) {
-    const {done, details, report} = this.#change;
+    const {done, details, report, outcome} = this.#change;
     let result, outcomes;
     try {
       result = await request(method, path, parameters);
@@ -134,7 +134,7 @@ class ChangeDialog {
       toast([done, ...result.warnings].join('; '));
       return after();
     }
-    if (!outcomes && result.warnings.length === 0) {
+    if (!outcomes && !outcome && result.warnings.length === 0) {
       this.#dialog.close();
       toast(done);
       return after();
@@ -143,7 +143,7 @@ class ChangeDialog {
     this.#show(
       result.error
         ? errorNotice(new ApiError(502, result))
-        : [notice('good', done), warningList(result.warnings)],
+        : [notice('good', done, outcome?.(result)), warningList(result.warnings)],
       !result.error && details?.(result),
       outcomes && report?.(outcomes),
       h('footer', {}, this.#closeButton('Close')),
@@ -193,6 +193,7 @@ class ChangeDialog {
  *   fields               optional: see forms.js; or an async function that returns them
  *   perCluster           optional: asks for the cluster if there are several; {}, {topic} or {group}
  *   details(response)    optional: more to show in the preview and the result
+ *   outcome(response)    optional: what the change has made, which keeps the result open
  *   report(outcomes)     optional: shows the outcomes of a job
  *   after(values)        optional: leaves the page, instead of refreshing it
  *   danger, extension    optional: the change destroys data; Apache's brokers do not support it

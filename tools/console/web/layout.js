@@ -14,6 +14,8 @@ const SECTIONS = [
   ['/timers', 'Timers', 'timers', 'viewCluster'],
   ['/transactions', 'Transactions', 'transactions', 'viewCluster'],
   ['/brokers', 'Brokers', 'brokers', 'viewCluster'],
+  ['/quotas', 'Quotas', 'quotas', 'viewCluster'],
+  ['/jobs', 'Jobs', 'jobs'],
   ['/security', 'Security', 'security', 'manageUsers'],
 ];
 

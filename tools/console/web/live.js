@@ -9,7 +9,8 @@ const REFRESH_MS = 5000;
 /**
  * Returns an element that shows render(data), where data comes from load(). It loads again every `intervalMs`
  * (never if 0) while the tab is visible, and after each change. The element has the methods refresh(), which
- * loads now, and redraw(), which does not load. If the data is stale, render also receives the error.
+ * loads now, and redraw(), which does not load. If the data is stale, render also receives the error. A slow
+ * load can call its argument with data to show meanwhile.
  */
 export function live(load, render, {intervalMs = REFRESH_MS, onDraw} = {}) {
   const element = h('div.live', {'aria-busy': 'true'}, loading());
@@ -31,7 +32,12 @@ export function live(load, render, {intervalMs = REFRESH_MS, onDraw} = {}) {
   element.refresh = async () => {
     clearTimeout(timer);
     const own = ++latest;
-    const outcome = await load().then(
+    const showMeanwhile = (value) => {
+      if (own !== latest || signal.aborted) return;
+      [data, error] = [value, undefined];
+      element.redraw();
+    };
+    const outcome = await load(showMeanwhile).then(
       (value) => ({value}),
       (reason) => ({reason}),
     );

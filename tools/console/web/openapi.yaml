@@ -163,6 +163,34 @@ paths:
                   samples: {type: array, items: {$ref: '#/components/schemas/ClusterSample'}}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
+  /quotas:
+    get:
+      tags: [Cluster]
+      summary: List each limit of all quotas, on each master
+      parameters:
+      - {$ref: '#/components/parameters/q'}
+      - {name: sort, in: query, schema: {type: string, enum: [kind, name, used, delayed, rejected]}}
+      - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
+      - {$ref: '#/components/parameters/offset'}
+      - {$ref: '#/components/parameters/limit'}
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [items, total, offset, cursor, previous, warnings]
+                properties:
+                  items: {type: array, items: {$ref: '#/components/schemas/QuotaLimit'}}
+                  total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
+                  warnings: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
   /quotas/{kind}/{name}:
     parameters:
     - {name: kind, in: path, required: true, schema: {type: string}, description: 'topic, group, user
@@ -206,6 +234,23 @@ paths:
           description: OK
           content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}
         default: {$ref: '#/components/responses/Error'}
+  /jobs:
+    get:
+      tags: [Cluster]
+      summary: List the user's running and recent jobs, newest first
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [items, warnings]
+                properties:
+                  items: {type: array, items: {$ref: '#/components/schemas/Job'}}
+                  warnings: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
   /jobs/{job}:
     parameters:
     - {name: job, in: path, required: true, schema: {type: integer}}
@@ -223,19 +268,15 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [state, progress, done, total, outcomes, result, warnings]
+                required: [state, description, progress, done, total, outcomes, result, warnings]
                 properties:
                   state: {type: string, enum: [running, succeeded, failed, cancelled]}
+                  description: {type: [string, 'null'], description: Null until the job is planned.}
                   progress: {type: string}
                   done: {type: integer}
                   total: {type: [integer, 'null']}
                   outcomes: {type: array, items: {$ref: '#/components/schemas/ResendOutcome'}}
-                  result:
-                    oneOf:
-                    - {type: 'null'}
-                    - {$ref: '#/components/schemas/ResendResult'}
-                    - {$ref: '#/components/schemas/DrainResult'}
-                    - {$ref: '#/components/schemas/Error'}
+                  result: {$ref: '#/components/schemas/JobResult'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
     delete:
@@ -262,8 +303,10 @@ paths:
       - {name: sort, in: query, schema: {type: string, enum: [name, queues, messages, storedBytes, lag,
             inPerSecond, lastWriteMs]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
+      - {$ref: '#/components/parameters/namesOnly'}
       - {name: kind, in: query, schema: {type: string, enum: [application, retry, deadLetter, system,
             all]}, description: Default application.}
       responses:
@@ -274,10 +317,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/TopicRow'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /topics/{topic}:
@@ -294,15 +340,18 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [name, inPerSecond, inPerDay, storedBytes, brokers, queues, groups, warnings]
+                required: [name, inPerSecond, inPerDay, storedBytes, brokers, queues, groups,
+                  rejectedBy, warnings]
                 properties:
                   name: {type: string}
                   inPerSecond: {type: number}
-                  inPerDay: {type: integer}
+                  inPerDay: {type: [integer, 'null']}
                   storedBytes: {type: [integer, 'null'], description: An estimate for one copy.}
                   brokers: {type: array, items: {$ref: '#/components/schemas/TopicSettings'}}
                   queues: {type: array, items: {$ref: '#/components/schemas/TopicQueue'}}
                   groups: {type: array, items: {$ref: '#/components/schemas/TopicGroup'}}
+                  rejectedBy: {type: array, items: {type: string}, description: The quotas that have
+                      rejected a send in the last minute.}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
     put:
@@ -448,6 +497,8 @@ paths:
           cursor.'}
       - {name: time, in: query, schema: {type: integer, minimum: 0}, description: For start=time.}
       - {name: offset, in: query, schema: {type: integer, minimum: 0}, description: For start=offset.}
+      - {name: backwards, in: query, schema: {type: boolean}, description: 'Reads the messages before the
+          start, newest first. The default is true only for start=newest.'}
       - {name: liteTopic, in: query, schema: {type: string}, description: 'Reads only this lite topic, to
           which offset then refers. It excludes queueId.'}
       - {name: brokerName, in: query, schema: {type: string}}
@@ -657,8 +708,10 @@ paths:
       - {name: sort, in: query, schema: {type: string, enum: [name, members, topics, outPerSecond,
             lag, lagAgeMs, state]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
+      - {$ref: '#/components/parameters/namesOnly'}
       responses:
         '200':
           description: OK
@@ -667,10 +720,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/GroupRow'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /groups/{group}:
@@ -703,7 +759,7 @@ paths:
                   inFlight: {type: integer}
                   retries: {type: integer, description: Retries that are due. They are part of the lag.}
                   scheduledRetries: {type: integer, description: Retries that are not due yet.}
-                  deadLetters: {type: integer}
+                  deadLetters: {type: [integer, 'null']}
                   deletedUnread: {type: integer}
                   okPerSecond: {type: number}
                   failedPerSecond: {type: number}
@@ -844,6 +900,7 @@ paths:
       - {$ref: '#/components/parameters/offset'}
       - {name: holder, in: query, schema: {type: string}, description: A client id or an address.}
       - {name: olderThanSeconds, in: query, schema: {type: integer, minimum: 0}}
+      - {$ref: '#/components/parameters/cursor'}
       - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}, description: Default
           100.}
       responses:
@@ -854,10 +911,11 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, cursor, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/InFlightMessage'}}
-                  total: {type: integer, description: The number of matches.}
+                  total: {type: integer, description: The number of matches from the cursor on.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /groups/{group}/in-flight/release:
@@ -996,6 +1054,7 @@ paths:
       - {$ref: '#/components/parameters/q'}
       - {name: sort, in: query, schema: {type: string, enum: [topic, pending]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
       responses:
@@ -1006,10 +1065,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/TimerCount'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /topics/{topic}/timers:
@@ -1020,6 +1082,7 @@ paths:
       summary: List pending timer messages by due time
       parameters:
       - {name: from, in: query, schema: {type: integer, minimum: 0}}
+      - {$ref: '#/components/parameters/cursor'}
       - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}, description: Default
           50.}
       responses:
@@ -1030,10 +1093,11 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, more, warnings]
+                required: [items, more, cursor, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/Timer'}}
                   more: {type: boolean}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /topics/{topic}/timers/recall:
@@ -1079,8 +1143,10 @@ paths:
       summary: List open transactions
       parameters:
       - {$ref: '#/components/parameters/q'}
-      - {name: sort, in: query, schema: {type: string, enum: [ageMs, topic, producerGroup, checks]}}
+      - {name: sort, in: query, schema: {type: string, enum: [ageMs, storedMs, topic, producerGroup,
+            checks]}, description: 'Page by storedMs, because ages change between requests.'}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
       - {name: producerGroup, in: query, schema: {type: string}}
@@ -1092,10 +1158,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/Transaction'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /transactions/end:
@@ -1128,6 +1197,7 @@ paths:
       - {name: sort, in: query, schema: {type: string, enum: [address, brokerName, role, inPerSecond,
             outPerSecond, diskUsedRatio, startedMs, state]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
       responses:
@@ -1138,10 +1208,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/Broker'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /brokers/{broker}/settings:
@@ -1154,6 +1227,7 @@ paths:
       - {$ref: '#/components/parameters/q'}
       - {name: sort, in: query, schema: {type: string, enum: [key]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
       - {name: changed, in: query, schema: {type: boolean}}
@@ -1165,10 +1239,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/Setting'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /brokers/{broker}/settings/{key}:
@@ -1254,6 +1331,7 @@ paths:
       - {$ref: '#/components/parameters/q'}
       - {name: sort, in: query, schema: {type: string, enum: [clientId, address, role, group]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
       responses:
@@ -1264,10 +1342,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/Connection'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /replica-groups/{brokerName}/hand-over:
@@ -1296,6 +1377,23 @@ paths:
     parameters:
     - {name: brokerName, in: path, required: true, schema: {type: string}, description: The name of
         a replica group.}
+    get:
+      tags: [Brokers]
+      summary: Show what would be unavailable if the replica group stopped now
+      responses:
+        '200':
+          description: OK
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [remaining, obstacles, warnings]
+                properties:
+                  remaining: {type: array, items: {$ref: '#/components/schemas/DrainItem'}}
+                  obstacles: {type: array, items: {type: string}}
+                  warnings: {type: array, items: {type: string}}
+        default: {$ref: '#/components/responses/Error'}
     post:
       tags: [Brokers]
       summary: Stop writes, and report whether the replica group is safe to stop
@@ -1320,7 +1418,7 @@ paths:
         default: {$ref: '#/components/responses/Error'}
     delete:
       tags: [Brokers]
-      summary: Resume writes
+      summary: Resume writes, which ends a running drain
       parameters:
       - {$ref: '#/components/parameters/dryRun'}
       responses:
@@ -1336,6 +1434,7 @@ paths:
       - {$ref: '#/components/parameters/q'}
       - {name: sort, in: query, schema: {type: string, enum: [name, type, status]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
       - {$ref: '#/components/parameters/cluster'}
@@ -1347,10 +1446,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/User'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
     post:
@@ -1416,6 +1518,7 @@ paths:
       - {$ref: '#/components/parameters/q'}
       - {name: sort, in: query, schema: {type: string, enum: [user, resource, decision]}}
       - {$ref: '#/components/parameters/order'}
+      - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
       - {$ref: '#/components/parameters/limit'}
       - {$ref: '#/components/parameters/cluster'}
@@ -1427,10 +1530,13 @@ paths:
               schema:
                 type: object
                 additionalProperties: false
-                required: [items, total, warnings]
+                required: [items, total, offset, cursor, previous, warnings]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/AclEntry'}}
                   total: {type: integer, description: The number of matches.}
+                  offset: {type: integer, description: The number of matches before this page.}
+                  cursor: {$ref: '#/components/schemas/NextCursor'}
+                  previous: {$ref: '#/components/schemas/PreviousCursor'}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /users/{user}/acl:
@@ -1475,7 +1581,7 @@ paths:
   /audit:
     get:
       tags: [Security]
-      summary: Read the audit logs of all brokers, newest first
+      summary: Read the audit logs of all brokers and controllers, newest first
       parameters:
       - {name: q, in: query, schema: {type: string}}
       - {name: cursor, in: query, schema: {type: string}, description: From the previous response.}
@@ -1523,6 +1629,10 @@ components:
   parameters:
     q: {name: q, in: query, schema: {type: string}, description: 'Text to search for, ignoring case.'}
     order: {name: order, in: query, schema: {type: string, enum: [asc, desc]}}
+    cursor: {name: cursor, in: query, schema: {type: string}, description: 'From an earlier response, with the
+        same sort and order. Unlike an offset, it skips and repeats no row when others come and go.'}
+    namesOnly: {name: namesOnly, in: query, schema: {type: boolean}, description: 'Leaves all but the names
+        unknown, which is faster. It needs sort=name.'}
     offset: {name: offset, in: query, schema: {type: integer, minimum: 0}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500}, description: Default
         50.}
@@ -1572,6 +1682,28 @@ components:
         command: {type: string, description: 'The equivalent mqadmin command, for Bash.'}
         steps: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}}
+    NextCursor: {type: [string, 'null'], description: For the next page. Null on the last one.}
+    PreviousCursor: {type: [string, 'null'], description: For the previous page. Null if that is the first one.}
+    Job:
+      type: object
+      additionalProperties: false
+      required: [job, path, startedMs, state, description, progress, done, total, result]
+      properties:
+        job: {type: integer}
+        path: {type: string, description: Of the request that started it.}
+        startedMs: {type: integer}
+        state: {type: string, enum: [running, succeeded, failed, cancelled]}
+        description: {type: [string, 'null'], description: Null until the job is planned.}
+        progress: {type: string}
+        done: {type: integer}
+        total: {type: [integer, 'null']}
+        result: {$ref: '#/components/schemas/JobResult'}
+    JobResult:
+      oneOf:
+      - {type: 'null'}
+      - {$ref: '#/components/schemas/ResendResult'}
+      - {$ref: '#/components/schemas/DrainResult'}
+      - {$ref: '#/components/schemas/Error'}
     StartedJob:
       type: object
       additionalProperties: false
@@ -1764,9 +1896,9 @@ components:
       required: [name, outPerSecond, lag, outPerDay]
       properties:
         name: {type: string}
-        outPerSecond: {type: number}
-        lag: {type: integer}
-        outPerDay: {type: integer}
+        outPerSecond: {type: [number, 'null']}
+        lag: {type: [integer, 'null']}
+        outPerDay: {type: [integer, 'null']}
     Producer:
       type: object
       additionalProperties: false
@@ -2039,7 +2171,8 @@ components:
     Transaction:
       type: object
       additionalProperties: false
-      required: [msgId, broker, topic, producerGroup, keys, ageMs, checks, lastResponse, commitLogOffset]
+      required: [msgId, broker, topic, producerGroup, keys, ageMs, checks, lastResponse, commitLogOffset,
+        storedMs]
       properties:
         msgId: {type: string}
         broker: {type: string}
@@ -2047,6 +2180,7 @@ components:
         producerGroup: {type: string}
         keys: {type: string}
         ageMs: {type: integer}
+        storedMs: {type: integer}
         checks: {type: integer}
         lastResponse: {type: string}
         commitLogOffset: {type: integer}

@@ -13,6 +13,8 @@ const ICONS = {
   timers: 'M3 12a9 9 0 1018 0 9 9 0 10-18 0M12 7v5l3 2',
   transactions: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4',
   brokers: 'M3 4h18v7H3zM3 14h18v7H3zM7 7.5h.01M7 17.5h.01',
+  quotas: 'M4 18a9 9 0 1116 0zM12 14l4-5',
+  jobs: 'M3 6l2 2 3-4M3 15l2 2 3-4M12 7h9M12 16h9',
   security: 'M12 3l8 3v6c0 4-3 8-8 9-5-1-8-5-8-9V6zM9 12l2 2 4-4',
   theme: 'M20 14a8.5 8.5 0 11-10-10 7 7 0 0010 10z',
   menu: 'M4 6h16M4 12h16M4 18h16',

@@ -95,7 +95,8 @@ void PrintGroup(Session& session, const std::string& group) {
   const GroupSummary summary = SummarizeGroup(session.cluster(), group);
   session.out().Row(
       kGroups, {Cell::Truncated(group, 64), summary.members, summary.version, summary.type, summary.model,
-                Cell(StrCat(static_cast<int64_t>(summary.consume_tps)), summary.consume_tps), summary.lag});
+                Cell(StrCat(static_cast<int64_t>(summary.consume_tps)), summary.consume_tps),
+                Cell::OrUnknown(summary.lag)});
 }
 
 Status RunConsumerProgress(Session& session) {
@@ -128,7 +129,8 @@ Status ShowMember(Session& session, const std::string& group, const std::string&
   const auto brokers = BrokersOfGroup(session.cluster(), group, "", session.args().Text("brokerAddr"));
   if (!brokers.ok()) return brokers.status();
   Status failure(StatusCode::kNotFound, "no broker serves the group");
-  const auto header = RunningInfoRequest(group, client, session.args().Has("jstack"));
+  const auto header = proto::GetConsumerRunningInfoRequestHeader{
+      .consumer_group = group, .client_id = client, .jstack_enable = session.args().Has("jstack")};
   for (const Endpoint& broker : *brokers) {
     const auto info = session.admin().Call(&net::AdminStub::GetRunningInfo, broker, header);
     if (!info.ok()) {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
-#include "tools/admin/diagnose/group_collector.h"
+#include "tools/admin/diagnose/group_report.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
@@ -32,20 +32,20 @@ Status CheckGroups(Session& session) {
   int64_t total_lag = 0;
   size_t unhealthy = 0;
   for (const std::string& group : *groups) {
-    const auto snapshot = CollectGroupSnapshot(session.cluster(), group);
-    if (!snapshot.ok()) {
+    const auto report = ExplainGroup(session.cluster(), group, ReportDetail::kState);
+    if (!report.ok()) {
       // A group without offsets has no lag. After any other error, continue with the remaining groups.
-      if (snapshot.status().code() != StatusCode::kNotFound) session.Warn(snapshot.status().Annotate(group));
+      if (report.status().code() != StatusCode::kNotFound) session.Warn(report.status().Annotate(group));
       continue;
     }
-    GroupDiagnosis diagnosis = DiagnoseGroup(*snapshot);
-    const int64_t lag = TotalLag(*snapshot);
+    const GroupDiagnosis& diagnosis = report->diagnosis;
+    const int64_t lag = TotalLag(report->snapshot);
     total_lag += lag;
     // A group without members is healthy as long as it has no lag.
     const bool idle = diagnosis.state == GroupState::kOffline && lag == 0;
     const bool healthy = idle || diagnosis.state == GroupState::kHealthy;
     if (!healthy) ++unhealthy;
-    if (lag > 0 || !healthy) shown.push_back({group, lag, snapshot->members, std::move(diagnosis)});
+    if (lag > 0 || !healthy) shown.push_back({group, lag, report->snapshot.members, diagnosis});
   }
   Output& out = session.out();
   const int64_t now_ms = session.env().clock().WallMillis();

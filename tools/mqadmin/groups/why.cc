@@ -39,7 +39,7 @@ void PrintMetrics(Output& out, const GroupSnapshot& snapshot) {
   fact("in flight:", totals.in_flight);
   fact("retries:", totals.retries);
   fact("scheduled retries:", snapshot.scheduled_retries);
-  fact("dead letters:", snapshot.dead_letters);
+  fact("dead letters:", Cell::OrUnknown(snapshot.dead_letters));
   fact("deleted unread:", snapshot.deleted_unread);
   fact("consumed/s:", JavaFixed(snapshot.ok_tps, 2));
   fact("failed/s:", JavaFixed(snapshot.failed_tps, 2));

@@ -37,7 +37,7 @@ Status PrintPendingTimers(Session& session) {
   if (count_max < 1 || count_max > kListedMax)
     return UsageError(StrCat("--max must be from 1 to ", kListedMax));
   const auto list = ListPendingTimers(
-      session.cluster(), {args.Text("topic"), args.Time("from", 0), static_cast<size_t>(count_max)});
+      session.cluster(), {args.Text("topic"), {args.Time("from", 0)}, static_cast<size_t>(count_max)});
   session.ClearProgress();
   if (!list.ok()) return list.status();
   session.out().TableHeader(kPendingTimers);
@@ -48,10 +48,12 @@ Status PrintPendingTimers(Session& session) {
         {Cell::Time(timer.due_ms), broker_name, timer.msg_id, timer.tags, timer.keys, timer.recall_handle},
         ToJson(entry));
   }
-  if (list->truncated) {
-    session.ReportIncomplete(StrCat("showing the first ", count_max,
-                                    "; raise --max, or continue with --from ",
-                                    list->entries.back().timer.due_ms));
+  if (list->next) {
+    // With the same due time, the command would show the same messages again.
+    const bool advances = list->next->due_ms > list->entries.front().timer.due_ms;
+    session.ReportIncomplete(
+        StrCat("showing the first ", count_max, "; raise --max",
+               advances ? StrCat(", or continue with --from ", list->next->due_ms) : ""));
   }
   return {};
 }

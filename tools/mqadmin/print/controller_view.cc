@@ -93,7 +93,9 @@ void PrintControllers(Output& out, std::span<const ControllerState> controllers)
   out.JsonField("leaderAddress", Json::TextOrNull(leader_address));
   out.JsonField("term", authoritative.metadata.term);
   out.Line(StrCat(authoritative.metadata.group, ": ",
-                  leader == nullptr ? "no leader" : StrCat("leader ", leader_name, " at ", leader_address),
+                  leader == nullptr
+                      ? (LeaderIsUnreachable(controllers) ? "the leader does not respond" : "no leader")
+                      : StrCat("leader ", leader_name, " at ", leader_address),
                   authoritative.metadata.term ? StrCat(", term ", *authoritative.metadata.term) : ""));
   out.TableHeader(kControllers);
   for (const ControllerSummary& row : SummarizeControllers(controllers)) {

@@ -44,7 +44,8 @@ Result<ServerKinds> KnownServers(const ClusterSnapshot& snapshot) {
   for (const QuorumSnapshot& quorum : snapshot.quorums) {
     if (!quorum.groups_status.ok()) return quorum.groups_status.Annotate("cannot list the replicas");
     if (LeaderOf(quorum.controllers) == nullptr)
-      return Status(StatusCode::kUnavailable, "the controllers have no leader; run mqadmin doctor");
+      return Status(StatusCode::kUnavailable,
+                    StrCat(WhyNoLeader(quorum.controllers), "; run mqadmin doctor"));
     for (const ControllerState& controller : quorum.controllers)
       servers[controller.address.ToString()] = kControllerKind;
     for (const auto& [name, group] : quorum.groups) {

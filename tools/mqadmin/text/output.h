@@ -30,6 +30,7 @@ struct Cell {
   static Cell Number(int64_t value);
   // A missing value: `shown` in text, and null in JSON.
   static Cell Null(std::string shown = "-") { return {std::move(shown), Json()}; }
+  static Cell OrUnknown(std::optional<int64_t> value) { return value ? Number(*value) : Null("unknown"); }
   static Cell YesNo(bool value) { return {value ? "yes" : "no", value}; }
   // Shown with this many decimal digits; exact in JSON.
   static Cell Fixed(double value, int digits);

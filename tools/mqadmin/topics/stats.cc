@@ -30,14 +30,18 @@ Status PrintTopic(Session& session, const std::string& topic) {
     session.out().Append(kTraffic.key, Json::Object(ToJson(*traffic)));
     return {};
   }
-  if (traffic->groups.empty()) {
-    session.out().Row(kTraffic, {Cell::Truncated(topic, 64), "", 0, Cell::Fixed(in.tps, 2), "",
-                                 in.daily_total, "NO_CONSUMER"});
-  }
+  const auto rate = [](const Traffic& of) {
+    return of.denied ? Cell::Null("unknown") : Cell::Fixed(of.tps, 2);
+  };
+  const auto total = [](const Traffic& of) {
+    return of.denied ? Cell::Null("unknown") : Cell(of.daily_total);
+  };
+  if (traffic->groups.empty())
+    session.out().Row(kTraffic, {Cell::Truncated(topic, 64), "", 0, rate(in), "", total(in), "NO_CONSUMER"});
   for (const GroupTraffic& group : traffic->groups) {
-    session.out().Row(kTraffic, {Cell::Truncated(topic, 64), Cell::Truncated(group.name, 64), group.lag,
-                                 Cell::Fixed(in.tps, 2), Cell::Fixed(group.out.tps, 2), in.daily_total,
-                                 group.out.daily_total});
+    session.out().Row(
+        kTraffic, {Cell::Truncated(topic, 64), Cell::Truncated(group.name, 64), Cell::OrUnknown(group.lag),
+                   rate(in), rate(group.out), total(in), total(group.out)});
   }
   return {};
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The top command (an OrbitMQ extension): shows the busiest topics and groups, refreshing on a terminal.
 #include <algorithm>
+#include <optional>
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
@@ -22,13 +23,13 @@ struct BusyRow {
   std::string group;  // Empty if no group reads the topic.
   double in_tps = 0;
   double out_tps = 0;
-  int64_t lag = 0;
+  std::optional<int64_t> lag = 0;
 };
 
 double WeightOf(const BusyRow& row, std::string_view order) {
   if (order == "in") return row.in_tps;
   if (order == "out") return row.out_tps;
-  if (order == "lag") return static_cast<double>(row.lag);
+  if (order == "lag") return static_cast<double>(row.lag.value_or(0));
   return row.in_tps + row.out_tps;
 }
 
@@ -71,9 +72,10 @@ Status ShowOnce(Session& session, bool refreshed) {
   session.out().TableHeader(kBusiest);
   for (size_t i = 0; i < rows->size() && i < count; ++i) {
     const BusyRow& row = (*rows)[i];
-    session.out().Row(kBusiest, {Cell::Truncated(row.topic, 40),
-                                 row.group.empty() ? Cell::Null() : Cell::Truncated(row.group, 40),
-                                 Cell::Fixed(row.in_tps, 2), Cell::Fixed(row.out_tps, 2), row.lag});
+    session.out().Row(
+        kBusiest,
+        {Cell::Truncated(row.topic, 40), row.group.empty() ? Cell::Null() : Cell::Truncated(row.group, 40),
+         Cell::Fixed(row.in_tps, 2), Cell::Fixed(row.out_tps, 2), Cell::OrUnknown(row.lag)});
   }
   return session.out().Flush();
 }

@@ -7,6 +7,7 @@
 #include "common/message/names.h"
 #include "remoting/protocol/bodies/body_codec.h"
 #include "remoting/protocol/json/json.h"
+#include "tools/admin/query/security/quota_queries.h"
 #include "tools/admin/query/topics/inventory.h"
 #include "tools/admin/query/topics/topic_retention.h"
 #include "tools/admin/query/topics/topic_view.h"
@@ -80,6 +81,7 @@ Status RunTopicList(Session& session) {
   if (session.out().for_people() && !session.args().Has("all")) return ListApplicationTopics(session);
   const auto topics = session.admin().FetchTopics();
   if (!topics.ok()) return topics.status();
+  session.cluster().ReportLostBrokers();
   if (session.args().Has("clusterModel")) return ListTopicsByCluster(session, topics->topic_list);
   for (const std::string& topic : topics->topic_list) session.out().Line(topic);
   session.out().JsonField("topics", Json::ArrayOf(topics->topic_list));
@@ -163,6 +165,10 @@ Status RunTopicStatus(Session& session) {
                           ? StrCat(JavaFixed(all.topic_put_tps, 2), " messages per second")
                           : StrCat("Topic Put TPS: ", tps));
   PrintGrpcNamespaces(session, topic, all);
+  for (const std::string& quota : FindRejectingQuotas(session.cluster(), topic)) {
+    session.Warn(StrCat("in the last minute, sends were rejected by ", quota));
+    session.out().Append("rejectedBy", quota);
+  }
   return {};
 }
 

@@ -79,9 +79,16 @@ struct GetInFlightRequestHeader {
   std::optional<int64_t> offset{};
   int64_t min_age_millis = 0;
   int32_t max_count = kInFlightPerRequestMax;
+  // Deliveries are ordered by these four values. Only those from this position on match.
+  int64_t from_pop_time = 0;
+  std::string from_topic{};
+  int32_t from_queue_id = 0;
+  int64_t from_offset = 0;
   ORBITMQ_FIELDS(GetInFlightRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_OPTIONAL(topic),
                  ORBITMQ_OPTIONAL(holder), ORBITMQ_OPTIONAL(queue_id), ORBITMQ_OPTIONAL(offset),
-                 ORBITMQ_OPTIONAL(min_age_millis), ORBITMQ_OPTIONAL(max_count))
+                 ORBITMQ_OPTIONAL(min_age_millis), ORBITMQ_OPTIONAL(max_count),
+                 ORBITMQ_OPTIONAL(from_pop_time), ORBITMQ_OPTIONAL(from_topic),
+                 ORBITMQ_OPTIONAL(from_queue_id), ORBITMQ_OPTIONAL(from_offset))
 };
 
 // One delivery of a message. A release needs only `offset`, `pop_time`, `queue_id` and `topic`.

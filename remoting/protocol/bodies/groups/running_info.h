@@ -65,9 +65,20 @@ struct ConsumeStatus {
                  ORBITMQ_OPTIONAL_AS(pull_tps, "pullTPS"))
 };
 
+// An OrbitMQ extension: the listener call that has been running for the longest time, and its first message.
+struct RunningCall {
+  MessageQueue message_queue{};
+  std::string msg_id{};
+  int64_t offset = 0;
+  int64_t running_ms = 0;
+  ORBITMQ_FIELDS(RunningCall, ORBITMQ_OPTIONAL(message_queue), ORBITMQ_OPTIONAL(msg_id),
+                 ORBITMQ_OPTIONAL(offset), ORBITMQ_OPTIONAL(running_ms))
+};
+
 // A consumer's response to GET_CONSUMER_RUNNING_INFO (307).
 struct ConsumerRunningInfo {
   std::optional<std::string> jstack{};
+  std::optional<RunningCall> longest_call{};
   std::map<MessageQueue, PopProcessQueueInfo> mq_pop_table{};
   std::map<MessageQueue, ProcessQueueInfo> mq_table{};
   // Keys begin with PROP_; PROP_CONSUME_TYPE is always present.
@@ -75,9 +86,10 @@ struct ConsumerRunningInfo {
   std::map<std::string, ConsumeStatus> status_table{};
   std::vector<SubscriptionData> subscription_set{};
   std::map<std::string, std::string> user_consumer_info{};
-  ORBITMQ_FIELDS(ConsumerRunningInfo, ORBITMQ_OPTIONAL(jstack), ORBITMQ_OPTIONAL(mq_pop_table),
-                 ORBITMQ_OPTIONAL(mq_table), ORBITMQ_OPTIONAL(properties), ORBITMQ_OPTIONAL(status_table),
-                 ORBITMQ_OPTIONAL(subscription_set), ORBITMQ_OPTIONAL(user_consumer_info))
+  ORBITMQ_FIELDS(ConsumerRunningInfo, ORBITMQ_OPTIONAL(jstack), ORBITMQ_OPTIONAL(longest_call),
+                 ORBITMQ_OPTIONAL(mq_pop_table), ORBITMQ_OPTIONAL(mq_table), ORBITMQ_OPTIONAL(properties),
+                 ORBITMQ_OPTIONAL(status_table), ORBITMQ_OPTIONAL(subscription_set),
+                 ORBITMQ_OPTIONAL(user_consumer_info))
 };
 
 // Apache's name and order (the Go client sends the ordinal).

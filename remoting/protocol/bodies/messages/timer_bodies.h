@@ -36,13 +36,14 @@ struct PendingTimer {
   bool durable = false;  // Whether the record is on disk and on the replicas that a send waits for.
   std::string keys{};
   std::string msg_id{};
+  int64_t queue_offset = 0;  // In the timer queue.
   std::string recall_handle{};
   std::string tags{};
   std::string topic{};
   ORBITMQ_FIELDS(PendingTimer, ORBITMQ_OPTIONAL(body_crc), ORBITMQ_OPTIONAL(born_ms),
                  ORBITMQ_OPTIONAL(commit_log_offset), ORBITMQ_OPTIONAL(due_ms), ORBITMQ_OPTIONAL(durable),
-                 ORBITMQ_OPTIONAL(keys), ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(recall_handle),
-                 ORBITMQ_OPTIONAL(tags), ORBITMQ_OPTIONAL(topic))
+                 ORBITMQ_OPTIONAL(keys), ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(queue_offset),
+                 ORBITMQ_OPTIONAL(recall_handle), ORBITMQ_OPTIONAL(tags), ORBITMQ_OPTIONAL(topic))
 };
 
 struct PendingTimerPage {

@@ -24,7 +24,9 @@ struct EndedTransactions {
 struct OpenTransactionsRequestHeader {
   std::string msg_id{};
   std::string producer_group{};
-  ORBITMQ_FIELDS(OpenTransactionsRequestHeader, ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(producer_group))
+  int64_t from_offset = 0;  // The list starts at this queue_offset. The counts include the earlier ones.
+  ORBITMQ_FIELDS(OpenTransactionsRequestHeader, ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(producer_group),
+                 ORBITMQ_OPTIONAL(from_offset))
 };
 
 // One entry in the response, which lists the oldest matching transactions.
@@ -37,11 +39,12 @@ struct OpenTransactionEntry {
   std::string keys{};
   std::string msg_id{};
   int64_t queue_offset = 0;  // The offset in the half message topic.
+  int64_t stored_ms = 0;     // Epoch milliseconds.
   std::string topic{};
   ORBITMQ_FIELDS(OpenTransactionEntry, ORBITMQ_OPTIONAL(age_ms), ORBITMQ_OPTIONAL(last_check),
                  ORBITMQ_OPTIONAL(check_count), ORBITMQ_OPTIONAL(commit_log_offset), ORBITMQ_OPTIONAL(group),
                  ORBITMQ_OPTIONAL(keys), ORBITMQ_OPTIONAL(msg_id), ORBITMQ_OPTIONAL(queue_offset),
-                 ORBITMQ_OPTIONAL(topic))
+                 ORBITMQ_OPTIONAL(stored_ms), ORBITMQ_OPTIONAL(topic))
 };
 struct OpenTransactionList {
   int64_t count = 0;  // The total number of open transactions in the selected group.

@@ -96,9 +96,11 @@ struct StoredQuotas {
 
 // GET_QUOTAS (900231) from a tool. A replica sends its table's DataVersion as the header instead.
 struct GetQuotasRequestHeader {
-  // Selects the quotas that have throttled this consumer group in the last minute. Empty selects all.
+  // These select the quotas that, in the last minute, have throttled this consumer group, or rejected a send
+  // to this topic. Empty selects all.
   std::string throttled_group{};
-  ORBITMQ_FIELDS(GetQuotasRequestHeader, ORBITMQ_OPTIONAL(throttled_group))
+  std::string rejected_topic{};
+  ORBITMQ_FIELDS(GetQuotasRequestHeader, ORBITMQ_OPTIONAL(throttled_group), ORBITMQ_OPTIONAL(rejected_topic))
 };
 
 struct QuotaStatus {

@@ -106,6 +106,20 @@ TEST(ControllerFindings, NoLeader_IsAnError) {
             "E controllers k:1;k:2;k:3: no leader: a failed master will not be replaced\n");
 }
 
+TEST(ControllerFindings, LeaderOutOfReach_IsNotTakenForMissing) {
+  ClusterSnapshot snapshot = ElectedCluster();
+  std::vector<ControllerState>& controllers = snapshot.quorums[0].controllers;
+  const Status filtered(StatusCode::kTimeout, "timed out");
+  controllers[0].probe_status = filtered;
+  controllers[1].metadata.controller_leader_id = "n0";
+  EXPECT_EQ(ExamineCluster(snapshot).at(0).what,
+            "not checked: the controllers' leader does not respond to this machine");
+  for (ControllerState& controller : controllers) controller.probe_status = filtered;
+  EXPECT_EQ(
+      ExamineCluster(snapshot).at(0).what,
+      "not checked: no controller responds to this machine, so it is unknown whether they have a leader");
+}
+
 TEST(ControllerFindings, MostControllersLostTheirDisks_PointsToTheManual) {
   ClusterSnapshot snapshot = ElectedCluster();
   std::vector<ControllerState>& controllers = snapshot.quorums[0].controllers;

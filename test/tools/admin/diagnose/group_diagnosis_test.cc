@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "tools/admin/diagnose/group_collector.h"
 #include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/diagnose/member_reports.h"
 #include "tools/admin/text/running_info_text.h"
 
 namespace orbitmq::tools {
@@ -80,6 +80,44 @@ TEST(Why, PoppedButNotAcknowledged_IsNotReportedAsSlow) {
   RunningInfos members;
   members["a"].mq_pop_table[{"T", "b", -1}] = {};
   EXPECT_TRUE(DiagnosisWith(members).starts_with("not acknowledged: ")) << DiagnosisWith(members);
+}
+
+TEST(Why, OneCallNeverReturns_IsStuckUnlessAllCallsAreLong) {
+  RunningInfos members;
+  members["a"].mq_pop_table[{"T", "b", -1}] = {};
+  members["a"].status_table["T"] = {.consume_ok_tps = 50, .consume_rt = 2};
+  members["a"].longest_call = {{"T", "b", 0}, "ID", 7, 65'000};
+  EXPECT_EQ(
+      DiagnosisWith(members),
+      "stuck queue: T queue 0 of b; a has been in one listener call for 65 s, with offset 7, message ID");
+  members["a"].status_table["T"].consume_rt = 50'000;
+  EXPECT_FALSE(DiagnosisWith(members).contains("stuck")) << DiagnosisWith(members);
+}
+
+TEST(Why, JavaMemberLeavesOneMessageBehind_IsStuck) {
+  RunningInfos members;
+  proto::ProcessQueueInfo& queue = members["a"].mq_table[{"T", "b", 0}];
+  queue = {.cached_msg_count = 1, .cached_msg_max_offset = 7, .cached_msg_min_offset = 7};
+  members["a"].status_table["T"] = {.consume_ok_tps = 50, .consume_rt = 2};
+  GroupSnapshot snapshot{.queues = {{.queue = {"T", "b", 0},
+                                     .end = 100,
+                                     .pulled_to = 100,
+                                     .lag = 93,
+                                     .in_flight = 93,
+                                     .waited_ms = 68'000}},
+                         .members = 1};
+  const auto diagnosis = [&] {
+    GroupSnapshot copy = snapshot;
+    AddMembers("G", members, copy);
+    return DiagnoseGroup(copy).text;
+  };
+  EXPECT_EQ(
+      diagnosis(),
+      "stuck queue: T queue 0 of b; a has finished later messages, but not the one at offset 7, which is "
+      "68 s old");
+  // A member that works through an old backlog is merely slow.
+  queue = {.cached_msg_count = 90, .cached_msg_max_offset = 99, .cached_msg_min_offset = 7};
+  EXPECT_TRUE(diagnosis().starts_with("slow consumer")) << diagnosis();
 }
 
 TEST(Why, MixedConsumerTypes_AreReported) {

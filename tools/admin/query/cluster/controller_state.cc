@@ -47,6 +47,22 @@ const ControllerState* LeaderOf(std::span<const ControllerState> controllers) {
   return leader;
 }
 
+bool LeaderIsUnreachable(std::span<const ControllerState> controllers) {
+  if (MostAuthoritative(controllers) == nullptr) return true;
+  return std::ranges::any_of(controllers, [controllers](const ControllerState& follower) {
+    const std::string& named = follower.metadata.controller_leader_id;
+    const auto leader = std::ranges::find(controllers, named, &ControllerState::name);
+    return !named.empty() && leader != controllers.end() && !leader->probe_status.ok();
+  });
+}
+
+std::string_view WhyNoLeader(std::span<const ControllerState> controllers) {
+  if (MostAuthoritative(controllers) == nullptr)
+    return "no controller responds to this machine, so it is unknown whether they have a leader";
+  return LeaderIsUnreachable(controllers) ? "the controllers' leader does not respond to this machine"
+                                          : "the controllers have no leader";
+}
+
 const ControllerState* MostAuthoritative(std::span<const ControllerState> controllers) {
   if (const ControllerState* leader = LeaderOf(controllers)) return leader;
   for (const ControllerState& state : controllers) {

@@ -35,6 +35,11 @@ std::vector<ControllerState> ParsePeers(std::string_view peers);
 // Returns null if no responding controller is the leader. A partitioned leader may not know about its
 // successor yet, so the highest term wins.
 const ControllerState* LeaderOf(std::span<const ControllerState> controllers);
+// Whether the controllers may have a leader although LeaderOf finds none: none of them responds, or one names
+// a leader that does not. A firewall between the tool and the controllers looks like that.
+bool LeaderIsUnreachable(std::span<const ControllerState> controllers);
+// Says why LeaderOf finds none.
+std::string_view WhyNoLeader(std::span<const ControllerState> controllers);
 // Returns the leader, or else the first controller that responded, or else null.
 const ControllerState* MostAuthoritative(std::span<const ControllerState> controllers);
 // Returns true if `controller` is a voter according to `authoritative`. Apache's controllers are all voters.

@@ -12,8 +12,8 @@ GroupSummary SummarizeGroup(Cluster& cluster, const std::string& group) {
   const auto shown = ConsumeStatsToShow(cluster, {.group = group});
   const auto members = ConsumersOfGroup(cluster, group);
   const size_t count = members.ok() ? members->connection_set.size() : 0;
-  if (!shown.ok() && shown.status().code() != StatusCode::kNotFound)
-    cluster.observer().ReportServerFailure(shown.status().Annotate(StrCat("group ", group)));
+  const bool failed = !shown.ok() && shown.status().code() != StatusCode::kNotFound;
+  if (failed) cluster.observer().ReportServerFailure(shown.status().Annotate(StrCat("group ", group)));
   if (shown.ok() && MembersAreUnknown(members.status()))
     cluster.observer().ReportServerFailure(members.status());
   std::string version = MembersAreUnknown(members.status()) && !shown.ok() ? "UNKNOWN" : "OFFLINE";
@@ -41,7 +41,7 @@ GroupSummary SummarizeGroup(Cluster& cluster, const std::string& group) {
           type,
           model,
           shown.ok() ? shown->stats.consume_tps : 0.0,
-          shown.ok() ? TotalDiff(shown->stats) : 0};
+          failed ? std::nullopt : std::optional(shown.ok() ? TotalDiff(shown->stats) : 0)};
 }
 
 std::map<MessageQueue, std::string> OwnersOf(Cluster& cluster, const std::string& group,

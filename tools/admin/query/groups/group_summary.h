@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "tools/admin/client/cluster.h"
@@ -17,7 +18,7 @@ struct GroupSummary {
   std::string type;     // PULL or PUSH; empty without members.
   std::string model;    // The message model of a push consumer.
   double consume_tps = 0;
-  int64_t lag = 0;  // In messages; 0 if it is unknown.
+  std::optional<int64_t> lag{};  // In messages; 0 without committed offsets. nullopt if no broker told.
 };
 
 // Reports missing data to the observer instead of failing.

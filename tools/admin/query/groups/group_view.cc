@@ -35,6 +35,8 @@ proto::GetConsumeStatsRequestHeader HeaderOf(const ConsumeStatsQuery& query) {
   return header;
 }
 
+}  // namespace
+
 void AddStats(const proto::ConsumeStats& part, proto::ConsumeStats& all) {
   all.offset_table.insert(part.offset_table.begin(), part.offset_table.end());
   all.consume_tps += part.consume_tps;
@@ -59,8 +61,6 @@ void AddUncommitted(Cluster& cluster, const ConsumeStatsQuery& query, const std:
     }
   }
 }
-
-}  // namespace
 
 Status NoOffsetsError(const ConsumeStatsQuery& query) {
   return {StatusCode::kNotFound,
@@ -183,13 +183,17 @@ Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStat
   return shown;
 }
 
-proto::GetConsumerRunningInfoRequestHeader RunningInfoRequest(const std::string& group,
-                                                              const std::string& client, bool jstack) {
-  proto::GetConsumerRunningInfoRequestHeader header;
-  header.consumer_group = group;
-  header.client_id = client;
-  header.jstack_enable = jstack;
-  return header;
+Endpoint FirstResponsive(Cluster& cluster, const std::vector<Endpoint>& brokers) {
+  for (const Endpoint& broker : brokers) {
+    if (!cluster.admin().unreachable(broker)) return broker;
+  }
+  return brokers.empty() ? Endpoint() : brokers.front();
+}
+
+std::set<std::string> SubscribedTopics(const GroupMembers& members) {
+  std::set<std::string> topics;
+  for (const auto& [topic, subscription] : members.connection.subscription_table) topics.insert(topic);
+  return topics;
 }
 
 Result<RunningInfos> FetchRunningInfos(Cluster& cluster, const std::string& group,
@@ -198,21 +202,32 @@ Result<RunningInfos> FetchRunningInfos(Cluster& cluster, const std::string& grou
   const auto brokers = BrokersOfGroup(cluster, group, "", query.broker);
   if (!brokers.ok()) return brokers.status();
   if (brokers->empty()) return Status(StatusCode::kNotFound, "no broker serves the group");
-  const auto first = std::find_if_not(brokers->begin(), brokers->end(), [&cluster](const Endpoint& broker) {
-    return cluster.admin().unreachable(broker);
-  });
-  const Endpoint relay = first == brokers->end() ? brokers->front() : *first;
+  return FetchRunningInfos(cluster, {{group, connection, FirstResponsive(cluster, *brokers)}}, query.jstack)
+      .front();
+}
+
+std::vector<RunningInfos> FetchRunningInfos(Cluster& cluster, const std::vector<GroupMembers>& groups,
+                                            bool jstack) {
   std::vector<std::pair<Endpoint, proto::GetConsumerRunningInfoRequestHeader>> requests;
-  for (const proto::Connection& client : connection.connection_set) {
-    requests.emplace_back(relay, RunningInfoRequest(group, client.client_id, query.jstack));
+  std::vector<size_t> owners;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    for (const proto::Connection& client : groups[i].connection.connection_set) {
+      auto& header =
+          requests.emplace_back(groups[i].relay, proto::GetConsumerRunningInfoRequestHeader()).second;
+      header.consumer_group = groups[i].group;
+      header.client_id = client.client_id;
+      header.jstack_enable = jstack;
+      owners.push_back(i);
+    }
   }
-  RunningInfos infos;
+  std::vector<RunningInfos> infos(groups.size());
   auto replies = cluster.admin().CallEach(&net::AdminStub::GetRunningInfo, requests);
   for (size_t i = 0; i < replies.size(); ++i) {
+    const std::string& client = requests[i].second.client_id;
     if (replies[i].ok()) {
-      infos[requests[i].second.client_id] = *std::move(replies[i]);
+      infos[owners[i]][client] = *std::move(replies[i]);
     } else {
-      cluster.observer().Warn(replies[i].status().Annotate(requests[i].second.client_id));
+      cluster.observer().Warn(replies[i].status().Annotate(client));
     }
   }
   return infos;
@@ -223,6 +238,7 @@ Result<std::vector<std::string>> ConsumingGroups(Cluster& cluster) {
   if (!topics.ok()) return topics.status();
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
+  cluster.ReportLostBrokers();
   std::vector<std::string> groups;
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic)) groups.emplace_back(GroupOfRetryOrDlqTopic(topic));

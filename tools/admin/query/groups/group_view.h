@@ -57,8 +57,23 @@ struct MemberQuery {
 };
 Result<RunningInfos> FetchRunningInfos(Cluster& cluster, const std::string& group,
                                        const proto::ConsumerConnection& connection, const MemberQuery& query);
-proto::GetConsumerRunningInfoRequestHeader RunningInfoRequest(const std::string& group,
-                                                              const std::string& client, bool jstack);
+// The same for many groups concurrently, in their order.
+struct GroupMembers {
+  std::string group{};
+  proto::ConsumerConnection connection{};
+  Endpoint relay{};  // A broker that knows the members.
+};
+std::vector<RunningInfos> FetchRunningInfos(Cluster& cluster, const std::vector<GroupMembers>& groups,
+                                            bool jstack = false);
+// The first broker that has not failed to respond, or else the first.
+Endpoint FirstResponsive(Cluster& cluster, const std::vector<Endpoint>& brokers);
+std::set<std::string> SubscribedTopics(const GroupMembers& members);
+
+// Adds one broker's part of a group's offsets to `all`.
+void AddStats(const proto::ConsumeStats& part, proto::ConsumeStats& all);
+// Adds the topics in ConsumeStatsQuery::subscribed that `all` lacks. Skips the brokers that fail.
+void AddUncommitted(Cluster& cluster, const ConsumeStatsQuery& query, const std::vector<Endpoint>& brokers,
+                    proto::ConsumeStats& all);
 
 // Returns the replica groups whose last broker was lost, as "broker-b (last seen at 10.0.0.1:10911)".
 // Apache's NameServers do not track them.

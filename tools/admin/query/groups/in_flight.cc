@@ -40,7 +40,10 @@ Result<HeldMessages> FindInFlightMessages(Cluster& cluster, const InFlightSelect
   bool group_may_exist = false;
   for (const auto& [name, broker] : view->broker_addr_table) {
     if (!selection.broker_name.empty() && name != selection.broker_name) continue;
-    auto list = GetInFlightDeliveries(cluster, broker, selection.filter);
+    proto::GetInFlightRequestHeader filter = selection.filter;
+    if (name != selection.from_broker) filter.from_topic.clear();
+    if (name < selection.from_broker) ++filter.from_pop_time;
+    auto list = GetInFlightDeliveries(cluster, broker, filter);
     if (list.status().wire_code() == proto::ResponseCode::kSubscriptionGroupNotExist) continue;
     group_may_exist = true;
     if (!list.ok()) {

@@ -14,6 +14,8 @@ namespace orbitmq::tools {
 struct InFlightSelection {
   proto::GetInFlightRequestHeader filter{};  // Its max_count applies to all brokers together.
   std::string broker_name{};                 // Empty for all brokers.
+  // Messages with one pop time are ordered by their broker. The filter's position is on this one.
+  std::string from_broker{};
 };
 
 struct HeldMessage {

@@ -2,6 +2,7 @@
 #include "tools/admin/query/messages/pending_timers.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "common/base/strings.h"
@@ -52,16 +53,25 @@ Result<PendingTimerList> ListPendingTimers(Cluster& cluster, const PendingTimerQ
       cluster.observer().ReportProgress(StrCat("found ", list.entries.size(), " timer messages"));
       return list.entries.size() - before <= query.count_max;
     };
+    const auto& [due_ms, from_broker, offset] = query.from;
+    const proto::PendingTimersRequestHeader start{
+        .topic = query.topic,
+        .from_ms = broker.broker_name < from_broker ? due_ms + 1 : due_ms,
+        .from_offset = broker.broker_name == from_broker ? offset : 0};
     const auto master = MasterAddress(broker);
     const Status listed =
-        master ? ForEachTimerPage(cluster, *master, {.topic = query.topic, .from_ms = query.from_ms}, add)
+        master ? ForEachTimerPage(cluster, *master, start, add)
                : Status(StatusCode::kUnavailable, StrCat(broker.broker_name, " has no master"));
     if (cluster.observer().Interrupted()) return Status(StatusCode::kCancelled, "interrupted");
     if (!listed.ok()) cluster.observer().ReportServerFailure(listed);
   }
-  std::ranges::stable_sort(list.entries, {}, [](const auto& entry) { return entry.timer.due_ms; });
-  list.truncated = list.entries.size() > query.count_max;
-  if (list.truncated) list.entries.resize(query.count_max);
+  std::ranges::stable_sort(list.entries, {},
+                           [](const auto& entry) { return std::tie(entry.timer.due_ms, entry.broker_name); });
+  if (list.entries.size() > query.count_max) {
+    const auto& [broker_name, timer] = list.entries[query.count_max];
+    list.next = {timer.due_ms, broker_name, timer.queue_offset};
+    list.entries.resize(query.count_max);
+  }
   return list;
 }
 

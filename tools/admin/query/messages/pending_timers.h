@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,9 +23,15 @@ Result<proto::PendingTimerPage> FetchTimerPage(Cluster& cluster, const Endpoint&
 Status ForEachTimerPage(Cluster& cluster, const Endpoint& master, proto::PendingTimersRequestHeader header,
                         const std::function<bool(const proto::PendingTimerPage&)>& visit);
 
+// Timers are ordered by these values.
+struct TimerPosition {
+  int64_t due_ms = 0;  // Epoch milliseconds.
+  std::string broker_name{};
+  int64_t queue_offset = 0;
+};
 struct PendingTimerQuery {
   std::string topic{};
-  int64_t from_ms = 0;     // The earliest due time, in epoch milliseconds.
+  TimerPosition from{};
   size_t count_max = 100;  // At least 1.
 };
 struct PendingTimerList {
@@ -32,8 +39,8 @@ struct PendingTimerList {
     std::string broker_name;
     proto::PendingTimer timer;
   };
-  std::vector<Entry> entries{};  // Ordered by due time.
-  bool truncated = false;        // There are more than count_max.
+  std::vector<Entry> entries{};
+  std::optional<TimerPosition> next{};  // Of the first timer beyond count_max.
 };
 Json::Members ToJson(const PendingTimerList::Entry& entry);
 // Lists the earliest pending timer messages of a topic on all of its replica groups. Reports a group that

@@ -51,16 +51,24 @@ std::vector<BrokerQuotas> ListQuotas(Cluster& cluster, const std::vector<Endpoin
   return results;
 }
 
-std::vector<std::string> FindThrottling(Cluster& cluster, const std::string& group) {
-  auto masters = cluster.AllMasters();
-  if (!masters.ok()) return {};
-  std::erase_if(*masters, [&cluster](const Endpoint& master) { return cluster.admin().unreachable(master); });
+std::vector<std::string> FindRejectingQuotas(Cluster& cluster, const std::string& topic) {
+  const auto route = cluster.Route(topic);
+  if (!route.ok()) return {};
+  return FindThrottling(cluster, BrokersOfRoute(*route), {.rejected_topic = topic});
+}
+
+std::vector<std::string> FindThrottling(Cluster& cluster, std::vector<Endpoint> masters,
+                                        const proto::GetQuotasRequestHeader& filter) {
+  std::erase_if(masters, [&cluster](const Endpoint& master) { return cluster.admin().unreachable(master); });
+  const size_t skipped =
+      filter.rejected_topic.empty() ? proto::kSendMessagesLimit : proto::kConsumeMessagesLimit;
   std::vector<std::string> findings;
-  for (const auto& [broker, list] : ListQuotas(cluster, *masters, {group})) {
+  for (const auto& [broker, list] : ListQuotas(cluster, masters, filter)) {
     if (!list.ok()) continue;
     for (const proto::QuotaStatus& status : list->quotas) {
       std::vector<std::string> limits;
-      for (size_t i = proto::kConsumeMessagesLimit; i < proto::kQuotaLimits.size(); ++i) {
+      for (size_t i = 0; i < proto::kQuotaLimits.size(); ++i) {
+        if (i == skipped || i == skipped + 1) continue;  // The limits of the other direction.
         const proto::QuotaLimit& limit = proto::kQuotaLimits[i];
         if (const int64_t value = status.quota.limits.*limit.value; value != 0)
           limits.push_back(StrCat(limit.name, " ", QuotaValueText(limit, value)));

@@ -21,9 +21,12 @@ struct BrokerQuotas {
 std::vector<BrokerQuotas> ListQuotas(Cluster& cluster, const std::vector<Endpoint>& brokers,
                                      const proto::GetQuotasRequestHeader& filter = {});
 
-// Describes each quota that has throttled the consumer group on a master in the last minute. Brokers that
-// cannot report their quotas are skipped.
-std::vector<std::string> FindThrottling(Cluster& cluster, const std::string& group);
+// Describes each quota that, on one of the masters and in the last minute, has throttled the filter's group
+// or rejected a send to its topic. Brokers that cannot report their quotas are skipped.
+std::vector<std::string> FindThrottling(Cluster& cluster, std::vector<Endpoint> masters,
+                                        const proto::GetQuotasRequestHeader& filter);
+// The same for the masters of a topic.
+std::vector<std::string> FindRejectingQuotas(Cluster& cluster, const std::string& topic);
 
 // Names the broker in the error of a quota request.
 Status QuotaCallError(const Endpoint& broker, const Status& error);

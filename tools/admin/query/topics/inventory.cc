@@ -167,7 +167,6 @@ std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster,
     }
     auto offsets = cluster.admin().CallEach(&net::AdminStub::GetConsumeStats, offset_requests);
     const auto members = cluster.admin().CallEach(&net::AdminStub::GetConsumers, member_requests);
-    std::vector<std::set<std::string>> topics(names.size());
     for (size_t i = 0; i < offsets.size(); ++i) {
       const size_t owner = i / brokers.size();
       if (!offsets[i].ok()) fail(owner, offsets[i].status());
@@ -175,20 +174,18 @@ std::vector<std::optional<GroupTotals>> SumUpGroups(Cluster& cluster,
       if (offsets[i].ok() && MembersAreUnknown(members[i].status())) fail(owner, members[i].status());
       std::optional<GroupTotals>& sum = totals[owner];
       if (!sum) continue;
-      for (const auto& [queue, progress] : offsets[i]->offset_table) {
-        if (!IsRetryTopic(queue.topic)) topics[owner].insert(queue.topic);
-      }
-      sum->topics = std::ssize(topics[owner]);
-      sum->stats.consume_tps += offsets[i]->consume_tps;
-      sum->stats.offset_table.merge(offsets[i]->offset_table);
-      if (auto& popped = offsets[i]->popped_topics) {
-        if (sum->stats.popped_topics) popped->merge(*sum->stats.popped_topics);
-        sum->stats.popped_topics = std::move(popped);
-      }
+      AddStats(*offsets[i], sum->stats);
       // A member connects to every broker of its topics.
-      if (!members[i].ok() || std::ssize(members[i]->connection_set) <= sum->members) continue;
-      sum->members = std::ssize(members[i]->connection_set);
-      sum->one_member = {member_requests[i].first, members[i]->connection_set.front().client_id};
+      if (members[i].ok() &&
+          members[i]->connection_set.size() > sum->members.connection.connection_set.size())
+        sum->members = {.connection = *members[i], .relay = member_requests[i].first};
+    }
+    for (size_t i = 0; i < names.size(); ++i) {
+      std::optional<GroupTotals>& sum = totals[i];
+      if (!sum) continue;
+      sum->members.group = names[i];
+      AddUncommitted(cluster, {.group = names[i], .subscribed = SubscribedTopics(sum->members)}, brokers,
+                     sum->stats);
     }
   });
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
+#include "tools/admin/query/groups/group_view.h"
 
 namespace orbitmq::tools {
 
@@ -34,10 +35,8 @@ struct TopicTotals {
   std::optional<int64_t> stored_bytes = 0;  // See FetchStoredBytes.
 };
 struct GroupTotals {
-  int64_t members = 0;
-  std::pair<Endpoint, std::string> one_member{};  // A broker and the client id of a member that it knows.
-  int64_t topics = 0;
-  proto::ConsumeStats stats{};  // The rate, the offsets and the popped topics.
+  GroupMembers members{};
+  proto::ConsumeStats stats{};  // Includes the subscribed topics that have no committed offset.
 };
 // Both return one result per name, which is nullopt if a part of it is unavailable, and report each failure
 // to the observer.

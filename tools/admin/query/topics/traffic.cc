@@ -11,9 +11,10 @@ namespace orbitmq::tools {
 namespace {
 
 // Any other rejection just means that the broker has no data for the topic or group.
-void ReportIfUnreachable(Cluster& cluster, const Status& status) {
-  if (AdminConnection::Unreachable(status) || status.code() == StatusCode::kBusy)
-    cluster.observer().ReportServerFailure(status);
+bool ReportIfUnreachable(Cluster& cluster, const Status& status) {
+  if (!AdminConnection::Unreachable(status) && status.code() != StatusCode::kBusy) return false;
+  cluster.observer().ReportServerFailure(status);
+  return true;
 }
 
 Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const std::string& name,
@@ -23,9 +24,10 @@ Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const 
   for (const auto& stats : cluster.admin().CallAll(&net::AdminStub::ViewStats, masters, header)) {
     if (!stats.ok()) {
       ReportIfUnreachable(cluster, stats.status());
-      if (stats.status().code() == StatusCode::kPermissionDenied)
-        cluster.observer().ReportIncomplete(
-            "the rates and totals are unknown: access to the cluster is denied");
+      if (stats.status().code() != StatusCode::kPermissionDenied) continue;
+      cluster.observer().ReportIncomplete(
+          "the rates and totals are unknown: access to the cluster is denied");
+      total.denied = true;
       continue;
     }
     total.tps += stats->stats_minute.tps;
@@ -34,21 +36,25 @@ Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const 
   return total;
 }
 
-int64_t LagOf(Cluster& cluster, const std::string& group, const std::string& topic) {
+std::optional<int64_t> LagOf(Cluster& cluster, const std::string& group, const std::string& topic) {
   const auto brokers = BrokersOfGroup(cluster, group, topic);
   if (!brokers.ok()) {
     cluster.observer().ReportServerFailure(brokers.status());
-    return 0;
+    return std::nullopt;
   }
   proto::GetConsumeStatsRequestHeader header;
   header.consumer_group = group;
   header.topic = topic;
   int64_t lag = 0;
   for (const auto& stats : cluster.admin().CallAll(&net::AdminStub::GetConsumeStats, *brokers, header)) {
-    if (stats.ok()) lag += TotalDiff(*stats);
-    if (!stats.ok()) ReportIfUnreachable(cluster, stats.status());
-    if (stats.status().code() == StatusCode::kPermissionDenied)
+    if (stats.ok()) {
+      lag += TotalDiff(*stats);
+    } else if (stats.status().code() == StatusCode::kPermissionDenied) {
       cluster.observer().Warn(StrCat("the lag of group ", Printable(group), " is unknown: access is denied"));
+      return std::nullopt;
+    } else if (ReportIfUnreachable(cluster, stats.status())) {
+      return std::nullopt;
+    }
   }
   return std::max<int64_t>(lag, 0);
 }
@@ -86,15 +92,15 @@ Result<TopicTraffic> TrafficOfTopic(Cluster& cluster, const std::string& topic) 
 
 Json::Members ToJson(const GroupTraffic& group) {
   return {{"name", group.name},
-          {"outPerSecond", group.out.tps},
-          {"outPerDay", group.out.daily_total},
+          {"outPerSecond", group.out.denied ? Json() : group.out.tps},
+          {"outPerDay", group.out.denied ? Json() : group.out.daily_total},
           {"lag", group.lag}};
 }
 
 Json::Members ToJson(const TopicTraffic& traffic) {
   return {{"name", traffic.topic},
-          {"inPerSecond", traffic.in.tps},
-          {"inPerDay", traffic.in.daily_total},
+          {"inPerSecond", traffic.in.denied ? Json() : traffic.in.tps},
+          {"inPerDay", traffic.in.denied ? Json() : traffic.in.daily_total},
           {"groups", Json::ArrayOf(traffic.groups)}};
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,11 +15,12 @@ namespace orbitmq::tools {
 struct Traffic {
   double tps = 0;  // The average of the last minute.
   int64_t daily_total = 0;
+  bool denied = false;  // A broker has refused to tell, so the numbers are unknown.
 };
 struct GroupTraffic {
   std::string name;
   Traffic out;
-  int64_t lag = 0;  // In messages; never negative.
+  std::optional<int64_t> lag{};  // In messages; never negative. nullopt if a broker did not tell.
 };
 struct TopicTraffic {
   std::string topic;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-import {ApiError, url} from '../api.js';
+import {ApiError, session, url} from '../api.js';
 import {changeButton, rowButton} from '../change.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
 import {page} from '../layout.js';
+import {pagedList} from '../lists.js';
 import {live} from '../live.js';
 import {get} from '../router.js';
-import {actionColumn, column, minor, numberColumn, pagedList, table} from '../tables.js';
+import {actionColumn, column, minor, numberColumn, table} from '../tables.js';
 import {
   badge,
   brokerLink,
@@ -224,18 +225,32 @@ async function loadStatus(broker) {
   const data = await replicasOf(broker);
   // Only a broker that responds has a version.
   if (!data.own.version) return data;
-  return get(url`/brokers/${broker}/archive`).then(
-    (archive) => ({...data, archive}),
-    (error) => ({...data, warnings: [...data.warnings, error.message]}),
-  );
+  const warnings = [...data.warnings];
+  const optional = (path) => get(path).catch((error) => void warnings.push(error.message));
+  const [archive, drain] = await Promise.all([
+    optional(url`/brokers/${broker}/archive`),
+    data.own.readOnly && session.extensions && optional(url`/replica-groups/${data.own.brokerName}/drain`),
+  ]);
+  return {...data, archive, drain, warnings};
 }
 
-function status({own, replicas, archive}) {
+/** Only a drain can tell that no producer still sends, because it waits. */
+function writesStopped(drain) {
+  const blocked = drain && (drain.obstacles.length > 0 || drain.remaining.some(({blocks}) => blocks));
+  const verdict = !drain
+    ? 'It is unknown what the replica group still holds.'
+    : blocked
+      ? 'The replica group is not safe to stop yet.'
+      : 'No consumer is waiting for its messages. Drain it to check that it is safe to stop.';
+  return [notice('warning', 'Writes stopped', h('p', {}, verdict)), drain && drainDetails(drain)];
+}
+
+function status({own, replicas, archive, drain}) {
   const tiered = archive && archive.state !== 'off';
   const behind = ({role, lagBytes}) => format.bytes(role === 'slave' ? lagBytes : null);
   return [
     notice(...REPLICA_STATES[own.state], own.problem && h('p', {}, format.sentence(own.problem))),
-    own.readOnly && notice('warning', 'Writes stopped', h('p', {}, 'The replica group is drained.')),
+    own.readOnly && writesStopped(drain),
     statistics([
       ['In per second', format.rate(own.inPerSecond)],
       ['Out per second', format.rate(own.outPerSecond)],

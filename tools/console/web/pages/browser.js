@@ -5,10 +5,10 @@ import {h} from '../dom.js';
 import * as format from '../format.js';
 import {form} from '../forms.js';
 import {page} from '../layout.js';
+import {growingList} from '../lists.js';
 import {live} from '../live.js';
 import {get, navigate, query} from '../router.js';
-import {growingList} from '../tables.js';
-import {badge, card, empty, muted} from '../widgets.js';
+import {badge, card, empty, link, messagePath, muted} from '../widgets.js';
 import {messageTable, sendButton} from './message.js';
 import {topicFrame} from './topics.js';
 
@@ -64,14 +64,21 @@ function tail(path, state) {
   let messages = [];
   const load = async () => {
     const from = cursor;
-    const page = await get(path, {...state, cursor, limit: TAIL_LENGTH});
-    if (from !== cursor) return page; // A concurrent refresh has already added these messages.
-    messages = [...page.items.reverse(), ...messages].slice(0, TAIL_LENGTH);
-    // Jumps to the end if the topic is faster than the page, which would otherwise fall further and further
-    // behind.
+    let page = await get(path, {...state, cursor, limit: TAIL_LENGTH});
+    let added = page.items.toReversed();
+    let next = page.cursor;
+    // If the topic is faster than the page, it jumps to the end, and reads backwards from there.
     const behind = page.more && page.warnings.length === 0;
+    if (behind) {
+      next = (await get(path, {...state, limit: 1})).cursor;
+      page = await get(path, {...state, cursor: next, backwards: true, limit: TAIL_LENGTH});
+      added = [...page.items, ...added];
+    }
+    if (from !== cursor) return page; // A concurrent refresh has already added these messages.
+    const distinct = new Map([...added, ...messages].map((message) => [messagePath(message), message]));
+    messages = [...distinct.values()].slice(0, TAIL_LENGTH);
     skipped ||= behind;
-    cursor = behind ? undefined : page.cursor || undefined;
+    cursor = next || undefined;
     return page;
   };
   return live(
@@ -91,8 +98,8 @@ function tail(path, state) {
 
 function browserCard(topic, liteTopic) {
   const path = url`/topics/${topic}/messages`;
-  const {start, time, offset, brokerName, queueId, tag, sql, body} = query();
-  const selection = {start, time, offset, brokerName, queueId, tag, sql, body};
+  const {start, time, offset, backwards, brokerName, queueId, tag, sql, body} = query();
+  const selection = {start, time, offset, backwards, brokerName, queueId, tag, sql, body};
   const state = {...selection, liteTopic};
   const load = async (cursor) => {
     const page = await get(path, {...state, cursor});
@@ -105,8 +112,12 @@ function browserCard(topic, liteTopic) {
       : `The ${liteTopic ? 'lite topic' : 'topic'} is empty.`,
   );
   const render = (items) => messageTable(items, null, {ofLiteTopic: liteTopic});
+  const turned = location.pathname + queryString({...selection, backwards: backwards ? undefined : true});
+  const turn =
+    ['time', 'offset'].includes(start) &&
+    h('div.pager', {}, link(turned, `${backwards ? 'Later' : 'Earlier'} messages from this ${start}`));
   const messages = start === 'tail' ? tail(path, state) : growingList(load, render, none);
-  return card(null, [controls(state), messages]);
+  return card(null, [controls(state), turn, messages]);
 }
 
 export const browserPage = ({topic}) => topicFrame(topic, browserCard(topic));

@@ -5,9 +5,10 @@ import {h, patch, replace} from '../dom.js';
 import * as format from '../format.js';
 import {form} from '../forms.js';
 import {page} from '../layout.js';
+import {growingList, pagedList} from '../lists.js';
 import {ifPermitted} from '../permissions.js';
 import {get, navigate, pageSignal, query} from '../router.js';
-import {column, growingList, minor, numberColumn, pagedList, table} from '../tables.js';
+import {column, minor, numberColumn, table} from '../tables.js';
 import {badge, card, clipped, empty, errorNotice, link, messagePath, mono, muted, since} from '../widgets.js';
 import {expandableBody} from './body.js';
 
@@ -31,6 +32,7 @@ export function deadLetterGroupsPage() {
     pagedList({
       label: 'Groups with dead letters',
       path: '/topics',
+      namesFirst: true,
       key: ({name}) => name,
       defaults: {kind: 'deadLetter', sort: 'name'},
       whenEmpty: empty('No dead letters', 'No message has exhausted its retries.'),

@@ -6,11 +6,12 @@ import {h} from '../dom.js';
 import * as format from '../format.js';
 import {attributeChanges, attributeValues, changedValues} from '../forms.js';
 import {page} from '../layout.js';
+import {cursorList, pagedList} from '../lists.js';
 import {live, liveInTwoParts} from '../live.js';
 import {ifPermitted} from '../permissions.js';
 import {remedy} from '../remedy.js';
 import {get, navigate, query} from '../router.js';
-import {actionColumn, column, minor, numberColumn, pagedList, table} from '../tables.js';
+import {actionColumn, column, minor, numberColumn, table} from '../tables.js';
 import {
   badge,
   card,
@@ -104,6 +105,7 @@ export function groupsPage() {
       label: 'Consumer groups',
       path: '/groups',
       linkTo: groupLink,
+      namesFirst: true,
       key: ({name}) => name,
       defaults: {sort: 'name'},
       whenEmpty: empty('No consumer groups yet', 'A group appears when its first consumer starts.'),
@@ -348,7 +350,7 @@ function inFlightCard(group) {
       needs: ['release', {group, topic}],
       request: () => ['POST', `${path}/release`, {topic, brokerName, queueId, offset}],
     });
-  const render = ({items, total}) => [
+  const render = (items) =>
     table(
       'Popped messages',
       [
@@ -363,13 +365,12 @@ function inFlightCard(group) {
         actionColumn(releaseOne),
       ],
       items,
-      {key: messagePath, whenEmpty: empty('None', 'No consumer holds an unacknowledged message.')},
-    ),
-    total > items.length && h('div.pager', {}, muted(`The oldest ${items.length} of ${format.count(total)}`)),
-  ];
+      {key: messagePath},
+    );
+  const none = empty('None', 'No consumer holds an unacknowledged message.');
   return card(
     'Oldest popped messages',
-    live(() => get(path, {limit: 10}), render),
+    cursorList((cursor) => get(path, {cursor, limit: 10}), render, none),
     changeButton(
       'Release many',
       {

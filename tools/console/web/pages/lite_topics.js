@@ -3,8 +3,9 @@
 import {session, url} from '../api.js';
 import {h} from '../dom.js';
 import {form} from '../forms.js';
+import {growingList} from '../lists.js';
 import {get, navigate, query, updateQuery} from '../router.js';
-import {column, growingList, numberColumn, table} from '../tables.js';
+import {column, numberColumn, table} from '../tables.js';
 import {card, empty, liteTopicLink, liteTopicPath, since} from '../widgets.js';
 import {sendButton} from './message.js';
 

@@ -74,6 +74,10 @@ function parseProperties(text = '{}') {
   }
 }
 
+function sentMessage(topic) {
+  return ({id}) => h('p', {}, 'Its id is ', link(url`/search?topic=${topic}&q=${id}`, mono(id)));
+}
+
 /** With `lite`, the message goes to a lite topic of `topic`. */
 export function sendButton(
   topic,
@@ -96,6 +100,7 @@ export function sendButton(
       needs: ['send', {topic}],
       action: 'Send',
       done: 'The message is sent',
+      outcome: sentMessage(topic),
       fields: fields.map((one) => ({...one, value: draft[one.name]})),
       request: ({properties, delay, ...values}) => [
         'POST',
@@ -130,6 +135,7 @@ function messageActions(message) {
       needs: ['send', {topic: message.topic}],
       action: 'Send',
       done: 'The copy is sent',
+      outcome: sentMessage(message.topic),
       request: () => ['POST', `${messagePath(message)}/resend`],
     }),
     sendButton(message.topic, draft, {text: 'Edit and send', disabled: bytes.length < message.bodyBytes}),
@@ -207,7 +213,10 @@ function propertiesCard({properties, userProperties}) {
   const rank = ([name]) =>
     (Object.hasOwn(userProperties, name) ? 0 : ['TAGS', 'KEYS'].includes(name) ? 1 : 2);
   const entries = Object.entries(properties).sort((a, b) => rank(a) - rank(b));
-  const row = (entry) => [mono(entry[0]), rank(entry) === 2 ? muted(entry[1]) : entry[1]];
+  const row = (entry) => [
+    h('code.verbatim', {}, entry[0]),
+    h(rank(entry) === 2 ? 'span.verbatim.muted' : 'span.verbatim', {}, entry[1]),
+  ];
   return card('Properties', facts(entries.map(row)));
 }
 

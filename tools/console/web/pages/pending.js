@@ -5,9 +5,9 @@ import {rowButton} from '../change.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
 import {page} from '../layout.js';
-import {live} from '../live.js';
+import {cursorList, pagedList} from '../lists.js';
 import {get, query} from '../router.js';
-import {actionColumn, column, numberColumn, pagedList, table} from '../tables.js';
+import {actionColumn, column, minor, numberColumn, table} from '../tables.js';
 import {card, clipped, empty, link, muted, since, topicLink} from '../widgets.js';
 
 const messageLink = ({topic, broker, commitLogOffset, msgId}) =>
@@ -44,36 +44,24 @@ export function timersPage({topic}) {
       danger: true,
       request: () => ['POST', `${path}/recall`, {handle: recallHandle}],
     });
-  // Pages overlap at their last due time, unless all of a page's messages have the same one.
-  const next = (items) => Math.max(items.at(-1).dueMs, items[0].dueMs + 1);
-  const render = ({items, more}) => [
+  const render = (items) =>
     table(
       'Timers',
       [
-        column('Due', ({dueMs}) => h('span.nowrap', {}, format.time(dueMs), ' ', muted(since(dueMs)))),
+        column('Due', ({dueMs}) => h('span.timestamp', {}, format.time(dueMs), ' ', muted(since(dueMs)))),
         column('Message id', (timer) => messageLink({...timer, topic, broker: timer.brokerName})),
-        column('Tag', ({tag}) => clipped(tag)),
-        column('Keys', ({keys}) => clipped(keys)),
-        column('Replica group', ({brokerName}) => brokerName),
+        minor(column('Tag', ({tag}) => clipped(tag))),
+        minor(column('Keys', ({keys}) => clipped(keys))),
+        minor(column('Replica group', ({brokerName}) => brokerName)),
         actionColumn(recall),
       ],
       items,
-      {key: ({recallHandle}) => recallHandle, whenEmpty: empty('No pending timers')},
-    ),
-    more &&
-      h(
-        'div.pager',
-        {},
-        muted(`${items.length} shown`),
-        link(url`/timers/${topic}?from=${next(items)}`, 'Later messages'),
-      ),
-  ];
+      {key: ({brokerName, commitLogOffset}) => `${brokerName}/${commitLogOffset}`},
+    );
+  const load = (cursor) => get(path, {from: query().from, cursor, limit: 100});
   return page(
     {title: `Timers of ${topic}`, parents: [['/timers', 'Timers']]},
-    card(
-      null,
-      live(() => get(path, {from: query().from, limit: 100}), render),
-    ),
+    card(null, cursorList(load, render, empty('No pending timers'))),
   );
 }
 
@@ -93,14 +81,14 @@ export function transactionsPage() {
       label: 'Open transactions',
       path: '/transactions',
       key: ({broker, msgId}) => `${broker}/${msgId}`,
-      defaults: {sort: 'ageMs', order: 'desc'},
+      defaults: {sort: 'storedMs'},
       whenEmpty: empty('No open transactions'),
       columns: [
         column('Message id', messageLink),
         column('Topic', ({topic}) => topicLink(topic), {sort: 'topic'}),
         column('Producer group', ({producerGroup}) => clipped(producerGroup), {sort: 'producerGroup'}),
         column('Keys', ({keys}) => clipped(keys)),
-        numberColumn('Age', 'ageMs', format.duration, {sort: 'ageMs'}),
+        numberColumn('Sent', 'storedMs', since, {sort: 'storedMs'}),
         column('Checks', ({checks, lastResponse}) => [checks > 0 && muted(`${lastResponse} · `), checks], {
           numeric: true,
           sort: 'checks',

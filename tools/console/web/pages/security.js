@@ -5,8 +5,9 @@ import {h, replace} from '../dom.js';
 import * as format from '../format.js';
 import {changedValues, form} from '../forms.js';
 import {page} from '../layout.js';
+import {growingList, pagedList} from '../lists.js';
 import {get, navigate, query} from '../router.js';
-import {actionColumn, column, growingList, pagedList, table} from '../tables.js';
+import {actionColumn, column, table} from '../tables.js';
 import {badge, card, clipped, empty, errorNotice, loading, mono, muted} from '../widgets.js';
 
 const ACTIONS = ['Pub', 'Sub', 'Create', 'Update', 'Delete', 'Get', 'List', 'All'];
@@ -252,7 +253,7 @@ export function auditPage() {
             type: 'select',
             value: broker,
             options: [
-              ['', 'All'],
+              ['', 'All, and the controllers'],
               ...items.map(({address, brokerName, role}) => [address, `${brokerName} ${role}, ${address}`]),
             ],
           },
@@ -263,7 +264,7 @@ export function auditPage() {
       growingList(
         (cursor) => get(broker ? url`/brokers/${broker}/audit` : '/audit', {q, cursor}),
         auditTable,
-        empty('No events', 'Each broker records the changes and denials that it has handled.'),
+        empty('No events', 'Each broker and controller records the changes and denials that it has handled.'),
       ),
     ]);
   });

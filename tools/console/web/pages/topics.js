@@ -6,11 +6,12 @@ import {h} from '../dom.js';
 import * as format from '../format.js';
 import {attributeChanges, attributeValues, changedValues} from '../forms.js';
 import {page} from '../layout.js';
+import {pagedList} from '../lists.js';
 import {live, liveInTwoParts, once} from '../live.js';
 import {ifPermitted} from '../permissions.js';
 import {get, navigate} from '../router.js';
-import {column, minor, numberColumn, pagedList, table} from '../tables.js';
-import {card, empty, facts, groupLink, link, mono, since, statistics, topicLink} from '../widgets.js';
+import {column, minor, numberColumn, table} from '../tables.js';
+import {card, empty, facts, groupLink, link, mono, notice, since, statistics, topicLink} from '../widgets.js';
 import {liteTopicsCard} from './lite_topics.js';
 import {sendButton} from './message.js';
 import {quotaCard} from './quotas.js';
@@ -113,6 +114,7 @@ export function topicsPage() {
       label: 'Topics',
       path: '/topics',
       linkTo: topicLink,
+      namesFirst: true,
       key: ({name}) => name,
       defaults: {sort: 'name'},
       filters: [
@@ -216,18 +218,31 @@ function brokerSettings({brokerName, readQueues, writeQueues, perm, order, reten
 
 const stored = ({minOffset, maxOffset}) => maxOffset - minOffset;
 
-function topicMetrics({inPerSecond, storedBytes, brokers, queues, groups}) {
+function rejectionNotice(quotas) {
+  return notice(
+    'warning',
+    'Sends to this topic are being rejected',
+    quotas.map((quota) => h('p', {}, `In the last minute by ${quota}.`)),
+    h('p', {}, link('/quotas', 'All quotas')),
+  );
+}
+
+function topicMetrics({inPerSecond, storedBytes, brokers, queues, groups, rejectedBy}) {
   const sum = (rows, value) => rows.reduce((total, row) => total + value(row), 0);
   const archivedBytes = sum(brokers, ({archived}) => archived?.bytes ?? 0);
-  return statistics([
-    ['In per second', format.rate(inPerSecond)],
-    ['Out per second', format.rate(sum(groups, (group) => group.outPerSecond))],
-    ['Stored messages', format.count(sum(queues, stored))],
-    [archivedBytes ? 'Local size' : 'Size', format.bytes(storedBytes), 'Estimated, for one copy'],
-    archivedBytes
-      ? ['Archived', format.bytes(archivedBytes), 'After compression']
-      : ['Queues', format.count(queues.length)],
-  ]);
+  const outIsKnown = groups.every(({outPerSecond}) => outPerSecond !== null);
+  return [
+    rejectedBy.length > 0 && rejectionNotice(rejectedBy),
+    statistics([
+      ['In per second', format.rate(inPerSecond)],
+      ['Out per second', format.rate(outIsKnown ? sum(groups, (group) => group.outPerSecond) : null)],
+      ['Stored messages', format.count(sum(queues, stored))],
+      [archivedBytes ? 'Local size' : 'Size', format.bytes(storedBytes), 'Estimated, for one copy'],
+      archivedBytes
+        ? ['Archived', format.bytes(archivedBytes), 'After compression']
+        : ['Queues', format.count(queues.length)],
+    ]),
+  ];
 }
 
 function trafficChart({samples}) {
@@ -254,7 +269,7 @@ function topicDetails({name, brokers, queues, groups}) {
           [
             column('Group', (group) => groupLink(group.name)),
             numberColumn('Out per second', 'outPerSecond', format.rate),
-            numberColumn('Lag', 'lag'),
+            numberColumn('Lag', 'lag', (lag) => (lag === null ? 'Unknown' : format.count(lag))),
           ],
           groups,
           {whenEmpty: empty('No consumers', 'No group has committed an offset in this topic.')},

@@ -35,7 +35,8 @@ function nameServerNode({address, problem}) {
 
 function controllerNode({name, address, state, term, problem}) {
   const leader = state === 'leader';
-  const role = problem ? badge('bad', 'Unhealthy') : leader ? badge('info', 'Leader') : muted('Follower');
+  const trouble = problem && badge('bad', state === 'down' ? 'Unreachable' : 'Unhealthy');
+  const role = trouble || (leader ? badge('info', 'Leader') : muted('Follower'));
   return node(
     problem ? 'bad' : 'good',
     address,

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// The user's drains and resends, which continue in the background.
+import {request} from '../api.js';
+import {h} from '../dom.js';
+import * as format from '../format.js';
+import {page} from '../layout.js';
+import {live} from '../live.js';
+import {get} from '../router.js';
+import {actionColumn, column, minor, numberColumn, table} from '../tables.js';
+import {badge, card, empty, since, toast} from '../widgets.js';
+
+const STATES = {
+  running: ['info', 'Running'],
+  succeeded: ['good', 'Finished'],
+  cancelled: ['plain', 'Stopped'],
+  failed: ['bad', 'Failed'],
+};
+
+function detailOf({state, progress, done, total, result}) {
+  if (result?.error) return result.error;
+  if (total > 0) return `${format.count(done)} of ${format.count(total)}`;
+  if (state === 'running') return progress;
+  return result.safeToStop !== undefined && `the replica group is ${result.safeToStop ? '' : 'not yet '}safe to stop`;
+}
+
+export function jobsPage() {
+  const stopButton = ({job, state}) => {
+    const onclick = () =>
+      request('DELETE', `/jobs/${job}`).then(jobs.refresh, (error) => toast(error.message, 'bad'));
+    return state === 'running' && h('button.small', {onclick, 'aria-label': `Stop job ${job}`}, 'Stop');
+  };
+  const columns = [
+    column('Job', (job) => {
+      const detail = detailOf(job);
+      const what = job.description ? job.description[0].toUpperCase() + job.description.slice(1) : job.path;
+      return [what, detail && h('small', {}, format.sentence(detail))];
+    }),
+    column('State', ({state}) => badge(...STATES[state])),
+    minor(numberColumn('Started', 'startedMs', since)),
+    actionColumn(stopButton),
+  ];
+  const whenEmpty = empty('No jobs', 'Your drains and resends appear here.');
+  const jobs = live(
+    () => get('/jobs'),
+    ({items}) => table('Jobs', columns, items, {key: ({job}) => job, whenEmpty}),
+    {intervalMs: 1000},
+  );
+  return page({title: 'Jobs', description: 'Stopping a job does not undo what it has done.'}, card(null, jobs));
+}
