@@ -3,6 +3,7 @@
 
 import json
 import pathlib
+import signal
 import time
 
 import scenes
@@ -54,6 +55,21 @@ def pending_messages_are_paged_across_replica_groups(plain, _):
     eventually(lambda: each_once("/topics/pending/timers", 250, lambda timer: timer["msgId"], 100))
     each_once("/groups/poppers/in-flight", 24, lambda held: (held["brokerName"], held["offset"]), 5)
     each_once("/transactions", 1100, lambda half: half["msgId"], 500)
+    by_age = all_items(api, "/transactions", sort="ageMs", order="desc", limit=500)
+    assert len({half["msgId"] for half in by_age}) == 1100 and by_age[0]["msgId"] == "open-0"
+    # The member knows only the first broker, so the retry topic is only there.
+    first.shell("mqadmin updateSubGroup -c DefaultCluster -g partial")
+    for broker in (first.broker, second.broker):
+        scenes.commit(broker, "partial", "pending", 2)
+    queue = {"brokerName": "a", "queueId": 0, "topic": "pending"}
+    with scenes.member(first.broker, "partial", queue, cachedMsgCount=1, cachedMsgMinOffset=2):
+        eventually(lambda: api.get("/topics/%25RETRY%25partial"))
+        assert api.get("/groups/partial")["lag"] == first_item(api, "/groups", q="partial")["lag"] == 20
+    second.process.child.send_signal(signal.SIGSTOP)
+    incomplete = api.get("/topics/pending/timers", limit=100)
+    second.process.child.send_signal(signal.SIGCONT)
+    later = api.get("/topics/pending/timers", limit=100, cursor=incomplete["cursor"])
+    assert "an earlier page was incomplete" in later["warnings"][0], later["warnings"]
     second.process.kill()
     first.process.kill()
 
@@ -100,6 +116,7 @@ def resuming_writes_from_anywhere_ends_a_drain(plain, _):
         assert listed["progress"].startswith("waiting; ") and "revoke" in listed["description"], listed
 
     eventually(waits)
+    assert "already running" in api.call("POST", path, 409)["error"]
     unread = {"kind": "unread", "topic": "blocked", "group": "sharing", "messages": 7, "blocks": True}
     assert unread in api.get(path)["remaining"]
     plain.shell("mqadmin drainBroker -b a --undo")

@@ -114,7 +114,6 @@ def open_page_repeats_no_denied_request(site):
     eventually(lambda: browser.find("td", "Unknown", "archive"))
     events = after_two_refreshes()
     assert any(event["result"] == "denied" for event in events) and after_two_refreshes() == events
-    return [403]
 
 
 def charts_have_history_at_login(site):

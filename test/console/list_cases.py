@@ -173,7 +173,7 @@ def background_drain_is_listed_stopped_and_ended_by_resuming(site):
         browser.click("Continue in the background")
         browser.expect("Writes stopped", "not safe to stop yet", "archive", absent=["is drained"])
         browser.open("/jobs")
-        browser.expect("Running", "Revoke the write permission of broker-a")
+        browser.expect("Running", "Drain: revoke the write permission of broker-a")
         if stops:
             site.inspect("jobs")
             browser.click("Stop")

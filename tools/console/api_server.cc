@@ -93,6 +93,8 @@ std::pair<int, Json> RunHandler(const Route& route, Workspace& workspace, Report
   // Even a failed change may have reached some servers.
   if (IsChange(route) && !call.dry_run()) workspace.ClearCache();
   std::vector<std::string> warnings = report.warnings();
+  if (result.status().code() == StatusCode::kNotFound && call.cluster().has_no_broker())
+    result = Status(StatusCode::kUnavailable, Cluster::kNoBrokerText);
   if (!result.ok()) {
     std::erase(warnings, result.status().text());
     return {HttpStatusOf(result.status()), ErrorBody(result.status().text(), warnings)};
@@ -161,7 +163,7 @@ void ApiServer::Handle(WebRequest request, Responder respond) {
           501, ErrorBody(StrCat(route.extension, ": only OrbitMQ's brokers have this feature"))));
     auto parameters = Parameters::Parse(route.parameters, request);
     if (!parameters.ok()) return respond(ErrorResponse(parameters.status()));
-    for (const auto& [name, value] : *in_path) parameters->SetFromPath(name, value);
+    for (const auto& [name, value] : *in_path) parameters->Set(name, value);
     return Dispatch(route, std::move(workspace), *std::move(parameters), std::move(respond));
   }
   if (allowed_methods.empty())
@@ -189,8 +191,14 @@ void ApiServer::Dispatch(const Route& route, std::shared_ptr<Workspace> workspac
 WebResponse ApiServer::StartJob(const Route& route, std::shared_ptr<Workspace> workspace,
                                 Parameters parameters) {
   const auto job = std::make_shared<Report>(stopping_);
-  const auto id = workspace->AddJob(PathOf(route, parameters), job);
+  const std::string path = PathOf(route, parameters);
+  std::erase_if(exclusive_jobs_, [](const auto& other) { return other.second->finished(); });
+  if (exclusive_jobs_.contains(path))
+    return ErrorResponse(
+        {StatusCode::kAlreadyExists, "the same job is already running; wait for it, or stop it"});
+  const auto id = workspace->AddJob(path, job);
   if (!id.ok()) return ErrorResponse(id.status());
+  if (route.exclusive) exclusive_jobs_[path] = job;
   job->ReportProgress("waiting for other jobs to finish");
   const bool queued =
       job_workers_.Submit([&route, job, own = std::move(workspace), given = std::move(parameters)] {

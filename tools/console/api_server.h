@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -50,6 +51,7 @@ class ApiServer final {
   const std::vector<Route> routes_;
   Mutex mutex_;
   std::multiset<std::string> pending_logins_ ORBITMQ_GUARDED_BY(mutex_);  // Their addresses.
+  std::map<std::string, std::shared_ptr<Report>> exclusive_jobs_;  // By path. Owned by the HTTP thread.
   WorkerPool request_workers_;
   WorkerPool job_workers_;
 };

@@ -162,6 +162,7 @@ std::vector<std::string> DrainWarnings(const DrainPlan& plan) {
     warnings.push_back(StrCat("the lite topics of ", topic,
                               " will move to other replica groups, so new messages can overtake older ones"));
   }
+  const auto per_topic = std::ssize(warnings);
   if (plan.timers_without_destination > 0) {
     warnings.push_back(StrCat(Pluralize(plan.timers_without_destination, "timer message"), " will stay on ",
                               plan.target.name, ", because no other replica group can take them"));
@@ -173,6 +174,8 @@ std::vector<std::string> DrainWarnings(const DrainPlan& plan) {
         "keep the group until they have expired, or delete the objects in ",
         plan.archive.directory, " yourself"));
   }
+  // A front end may show only the first few.
+  std::ranges::rotate(warnings, warnings.begin() + per_topic);
   return warnings;
 }
 

@@ -42,8 +42,7 @@ Result<proto::ClusterInfo> Cluster::View() {
 void Cluster::ReportLostBrokers() {
   if (!lost_groups_) (void)View();
   // A broker that was stopped cleanly is not lost, but takes its topics with it.
-  if (has_no_broker_ && lost_groups_->empty())
-    observer_.ReportIncomplete("no broker is running, so the topics and groups are unknown");
+  if (has_no_broker_ && lost_groups_->empty()) observer_.ReportIncomplete(kNoBrokerText);
   for (const std::string& name : *lost_groups_) {
     observer_.ReportIncomplete(
         StrCat("broker ", Printable(name), " is down: results omit it, and changes do not reach it"));

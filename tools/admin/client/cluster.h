@@ -92,6 +92,9 @@ class Cluster final {
   // routes, so a result or a change without them would look complete. Uses the last View, or else fetches
   // one.
   void ReportLostBrokers();
+  // Whether the last View listed no running broker.
+  bool has_no_broker() const { return has_no_broker_; }
+  static constexpr char kNoBrokerText[] = "no broker is running, so the topics and groups are unknown";
   // The replica groups that ReportOmittedGroups would report now.
   std::vector<std::string> OmittedGroups();
   // For the end of an operation. If it has looked up brokers, reports the lost replica groups, and those

@@ -336,7 +336,8 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
   const auto connection = ConsumersOfGroup(cluster, group);
   GroupMembers members{.group = group};
   if (connection.ok()) members.connection = *connection;
-  const auto stats = ConsumeStatsToShow(cluster, {.group = group, .subscribed = SubscribedTopics(members)});
+  const auto stats = ConsumeStatsToShow(
+      cluster, {.group = group, .subscribed = SubscribedTopics(members), .whole_cluster = true});
   if (!stats.ok() && stats.status().code() != StatusCode::kNotFound) return stats.status();
   // In the other cases, the brokers that responded have no members, which is conclusive because members
   // register with every broker that they can reach.
@@ -345,12 +346,12 @@ Result<GroupSnapshot> CollectGroupSnapshot(Cluster& cluster, const std::string& 
     return connection.status();
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
-  const auto brokers = stats.ok() ? stats->brokers : BrokersOfGroup(cluster, group, "");
+  const auto brokers = BrokersOfGroup(cluster, group, "");
   if (!brokers.ok()) return brokers.status();
   members.relay = FirstResponsive(cluster, *brokers);
   GroupSnapshot snapshot =
       stats.ok() ? SnapshotOfOffsets(cluster, group, stats->stats, stats->unknown) : GroupSnapshot();
-  CompleteSnapshots(cluster, *view, *brokers, {members}, {{group, &snapshot}});
+  CompleteSnapshots(cluster, *view, stats.ok() ? stats->brokers : *brokers, {members}, {{group, &snapshot}});
   if (!stats.ok() && !connection.ok() && snapshot.denial.empty()) return stats.status();
   return snapshot;
 }

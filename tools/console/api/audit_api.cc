@@ -120,7 +120,7 @@ ApiResult GetAuditEvents(ApiCall& call) {
   const auto view = call.cluster().View();
   if (!view.ok()) return view.status();
   std::map<std::string, int64_t> positions;
-  const std::string cursor = call.parameters().Text("cursor");
+  const std::string cursor = CursorText(call.parameters());
   for (const std::string_view entry : cursor.empty() ? std::vector<std::string_view>() : Split(cursor, '_')) {
     const auto offset = ParseInt<int64_t>(entry.substr(0, entry.find('.')));
     const auto address = FromHex(entry.substr(entry.find('.') + 1));
@@ -138,7 +138,7 @@ ApiResult GetAuditEvents(ApiCall& call) {
   for (const AuditReader& reader : readers) {
     if (!reader.at_end()) unread.push_back(StrCat(reader.Position(), ".", ToHex(reader.broker.ToString())));
   }
-  return Json::Members{{"items", Json::Array(*events)}, {"cursor", Json::TextOrNull(Join(unread, "_"))}};
+  return Json::Members{{"items", Json::Array(*events)}, {"cursor", NextCursor(call, Join(unread, "_"))}};
 }
 
 }  // namespace

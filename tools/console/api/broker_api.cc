@@ -270,7 +270,9 @@ std::vector<Route> BrokerRoutes() {
            kJob,
            Drain,
            {BoolParameter("wait"), IntParameter("quietSeconds", 1, 86'400)},
-           "Draining a replica group"},
+           "Draining a replica group",
+           // Two drains would each copy the timers.
+           true},
           {"DELETE",
            "/replica-groups/{brokerName}/drain",
            kChange,

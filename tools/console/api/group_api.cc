@@ -42,13 +42,14 @@ Row GroupRow(const GroupReport& report) {
   for (const GroupQueue& queue : snapshot.queues) {
     if (!IsRetryTopic(queue.queue.topic)) topics.insert(queue.queue.topic);
   }
+  const int64_t lag = TotalLag(snapshot);
   const int64_t age_ms = LagAgeMs(snapshot);
   return {{"name", report.group},
           {"state", GroupStateName(report.diagnosis.state)},
           {"members", snapshot.members},
           {"topics", topics.size()},
           {"outPerSecond", snapshot.delivered_tps},
-          {"lag", TotalLag(snapshot)},
+          {"lag", lag > 0 || snapshot.unknown.empty() ? lag : Json()},
           {"lagAgeMs", age_ms > 0 ? age_ms : Json()}};
 }
 
@@ -224,13 +225,14 @@ ApiResult GetInFlight(ApiCall& call) {
   }
   const auto held = FindInFlightMessages(call.cluster(), selection);
   if (!held.ok()) return held.status();
-  Json cursor;
+  std::string cursor;
   if (!held->oldest.empty() && held->total > std::ssize(held->oldest)) {
     const auto& [broker_name, broker, last] = held->oldest.back();
     cursor = CursorOf(
         {StrCat(last.pop_time), broker_name, last.topic, StrCat(last.queue_id), StrCat(last.offset + 1)});
   }
-  return Json::Members{{"items", Json::ArrayOf(held->oldest)}, {"total", held->total}, {"cursor", cursor}};
+  return Json::Members{
+      {"items", Json::ArrayOf(held->oldest)}, {"total", held->total}, {"cursor", NextCursor(call, cursor)}};
 }
 
 ApiResult ReleaseInFlight(ApiCall& call) {

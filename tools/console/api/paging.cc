@@ -11,6 +11,8 @@
 namespace orbitmq::tools::console {
 namespace {
 
+constexpr char kIncompleteMark = '-';
+
 bool Descending(const Parameters& parameters) { return parameters.Text("order") == "desc"; }
 
 std::string_view MemberText(const Row& row, std::string_view name) {
@@ -63,9 +65,22 @@ std::string CursorOf(const std::vector<std::string>& values) { return ToHex(Join
 
 Status InvalidCursor() { return UsageError("cursor must be that of an earlier response"); }
 
+Json NextCursor(ApiCall& call, const std::string& cursor) {
+  if (call.parameters().Text("cursor").ends_with(kIncompleteMark))
+    call.report().Warn("an earlier page was incomplete; start again from the first page");
+  if (cursor.empty()) return {};
+  return call.report().warnings().empty() ? cursor : cursor + kIncompleteMark;
+}
+
+std::string CursorText(const Parameters& parameters) {
+  std::string text = parameters.Text("cursor");
+  if (text.ends_with(kIncompleteMark)) text.pop_back();
+  return text;
+}
+
 Result<std::vector<std::string>> CursorValues(const Parameters& parameters, size_t count) {
   if (!parameters.Has("cursor")) return std::vector<std::string>();
-  const auto text = FromHex(parameters.Text("cursor"));
+  const auto text = FromHex(CursorText(parameters));
   if (!text) return InvalidCursor();
   const std::vector<std::string_view> values = Split(*text, '\n');
   if (values.size() != count) return InvalidCursor();

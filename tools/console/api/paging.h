@@ -20,6 +20,11 @@ std::string CursorOf(const std::vector<std::string>& values);
 // Decodes the parameter "cursor" into `count` values. Returns none if the request lacks it.
 Result<std::vector<std::string>> CursorValues(const Parameters& parameters, size_t count);
 Status InvalidCursor();
+// For a list that is merged from several servers. A page passes the rows of a server that fails, so the
+// cursors carry a mark from then on, and each later page warns too. `cursor` is empty on the last page.
+Json NextCursor(ApiCall& call, const std::string& cursor);
+// The parameter "cursor" without that mark.
+std::string CursorText(const Parameters& parameters);
 
 // `sort_keys` are names of members of the rows, separated by '|'. Appends the parameters in `others`.
 std::vector<Parameter> ListParameters(std::string_view sort_keys, std::vector<Parameter> others = {});

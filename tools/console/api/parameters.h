@@ -46,9 +46,7 @@ class Parameters final {
   // Returns a usage error for a parameter that is unknown, repeated, missing or invalid. A mistyped or empty
   // filter must not widen a change to all messages.
   static Result<Parameters> Parse(std::span<const Parameter> declared, const WebRequest& request);
-  void SetFromPath(std::string_view name, std::string value) {
-    values_[std::string(name)] = std::move(value);
-  }
+  void Set(std::string_view name, std::string value) { values_[std::string(name)] = std::move(value); }
 
   // Whether a page repeats a request on its own, which it tells with the header X-Refresh.
   bool is_refresh() const { return is_refresh_; }

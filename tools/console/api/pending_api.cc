@@ -70,11 +70,11 @@ ApiResult GetTimers(ApiCall& call) {
     return Json::Object(members);
   };
   const std::optional<TimerPosition>& next = list->next;
-  return Json::Members{
-      {"items", Json::ArrayOf(list->entries, to_json)},
-      {"more", next.has_value()},
-      {"cursor",
-       next ? CursorOf({StrCat(next->due_ms), next->broker_name, StrCat(next->queue_offset)}) : Json()}};
+  const std::string cursor =
+      next ? CursorOf({StrCat(next->due_ms), next->broker_name, StrCat(next->queue_offset)}) : "";
+  return Json::Members{{"items", Json::ArrayOf(list->entries, to_json)},
+                       {"more", next.has_value()},
+                       {"cursor", NextCursor(call, cursor)}};
 }
 
 ApiResult RecallPendingTimer(ApiCall& call) {
@@ -125,7 +125,13 @@ ApiResult GetTransactions(ApiCall& call) {
   const auto rows = call.workspace().Cached<std::vector<Row>>("transactions/" + group, call.report(),
                                                               [&] { return LoadTransactions(call, group); });
   if (!rows.ok()) return rows.status();
-  return PageOf(call.parameters(), **rows, {"broker", "commitLogOffset"});
+  Parameters parameters = call.parameters();
+  // Ages grow between requests, so a cursor cannot hold one.
+  if (parameters.Text("sort") == "ageMs") {
+    parameters.Set("sort", "storedMs");
+    parameters.Set("order", parameters.Text("order") == "desc" ? "asc" : "desc");
+  }
+  return PageOf(parameters, **rows, {"broker", "commitLogOffset"});
 }
 
 ApiResult EndTransaction(ApiCall& call) {
@@ -161,7 +167,7 @@ std::vector<Route> PendingRoutes() {
            RecallPendingTimer,
            {Required(TextParameter("handle"))}},
           {"GET", "/transactions", kQuery, GetTransactions,
-           ListParameters("ageMs|storedMs|topic|producerGroup|checks", {TextParameter("producerGroup")}),
+           ListParameters("ageMs|topic|producerGroup|checks", {TextParameter("producerGroup")}),
            "Listing open transactions"},
           {"POST",
            "/transactions/end",

@@ -12,8 +12,8 @@ namespace orbitmq::tools::console {
 namespace {
 
 void AddDistinctLine(std::vector<std::string>& lines, std::string_view line) {
-  if (lines.size() < limits::kConsoleReportLinesMax && std::ranges::find(lines, line) == lines.end())
-    lines.emplace_back(line);
+  if (lines.size() > limits::kConsoleReportLinesMax || std::ranges::contains(lines, line)) return;
+  lines.emplace_back(lines.size() < limits::kConsoleReportLinesMax ? line : "the rest is omitted");
 }
 
 }  // namespace

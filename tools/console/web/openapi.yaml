@@ -1143,8 +1143,7 @@ paths:
       summary: List open transactions
       parameters:
       - {$ref: '#/components/parameters/q'}
-      - {name: sort, in: query, schema: {type: string, enum: [ageMs, storedMs, topic, producerGroup,
-            checks]}, description: 'Page by storedMs, because ages change between requests.'}
+      - {name: sort, in: query, schema: {type: string, enum: [ageMs, topic, producerGroup, checks]}}
       - {$ref: '#/components/parameters/order'}
       - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}

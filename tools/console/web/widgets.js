@@ -64,7 +64,13 @@ export function warningList(warnings = []) {
       'warning',
       format.sentence(warnings[0]),
       warnings.slice(1, 5).map((text) => h('p', {}, format.sentence(text))),
-      warnings.length > 5 && h('p', {}, `and ${warnings.length - 5} more`),
+      warnings.length > 5 &&
+        h(
+          'details',
+          {},
+          h('summary', {}, 'More warnings'),
+          warnings.slice(5).map((text) => h('p', {}, format.sentence(text))),
+        ),
     )
   );
 }

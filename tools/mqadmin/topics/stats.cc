@@ -53,6 +53,7 @@ Status RunStatsAll(Session& session) {
       wanted.empty() ? session.admin().FetchTopics() : proto::TopicList{.topic_list = {wanted}};
   if (!topics.ok()) return topics.status();
   session.admin().CacheUnreachableServers();
+  if (topics->topic_list.empty()) session.cluster().ReportLostBrokers();
   session.out().TableHeader(kTraffic);
   for (const std::string& topic : topics->topic_list) {
     if (IsRetryTopic(topic) || IsDlqTopic(topic)) continue;

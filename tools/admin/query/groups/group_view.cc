@@ -146,8 +146,12 @@ Result<proto::ConsumeStats> ConsumeStatsOfGroup(Cluster& cluster, const ConsumeS
 Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStatsQuery& query) {
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
-  const auto names = NamesOf(cluster, query);
+  auto names = NamesOf(cluster, query);
   if (!names.ok()) return names.status();
+  for (const auto& [name, members] : view->cluster_addr_table) {
+    if (query.whole_cluster && std::ranges::find_first_of(members, *names) != members.end())
+      names->insert(members.begin(), members.end());
+  }
   ShownConsumeStats shown;
   std::vector<Endpoint> brokers;
   for (const auto& [name, broker] : view->broker_addr_table) {

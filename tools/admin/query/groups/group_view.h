@@ -35,6 +35,8 @@ struct ConsumeStatsQuery {
   // The group's subscribed topics, which are included with offset 0 if they have no committed offset. Used
   // only by ConsumeStatsToShow.
   std::set<std::string> subscribed{};
+  // Also asks the cluster's brokers that lack the retry topic. Used only by ConsumeStatsToShow.
+  bool whole_cluster = false;
 };
 Result<proto::ConsumeStats> ConsumeStatsOfGroup(Cluster& cluster, const ConsumeStatsQuery& query);
 Status NoOffsetsError(const ConsumeStatsQuery& query);  // The error for a group without offsets.

@@ -11,10 +11,9 @@ namespace orbitmq::tools {
 namespace {
 
 // Any other rejection just means that the broker has no data for the topic or group.
-bool ReportIfUnreachable(Cluster& cluster, const Status& status) {
-  if (!AdminConnection::Unreachable(status) && status.code() != StatusCode::kBusy) return false;
-  cluster.observer().ReportServerFailure(status);
-  return true;
+void ReportIfUnreachable(Cluster& cluster, const Status& status) {
+  if (AdminConnection::Unreachable(status) || status.code() == StatusCode::kBusy)
+    cluster.observer().ReportServerFailure(status);
 }
 
 Traffic TrafficOf(Cluster& cluster, const std::vector<Endpoint>& masters, const std::string& name,
@@ -52,8 +51,8 @@ std::optional<int64_t> LagOf(Cluster& cluster, const std::string& group, const s
     } else if (stats.status().code() == StatusCode::kPermissionDenied) {
       cluster.observer().Warn(StrCat("the lag of group ", Printable(group), " is unknown: access is denied"));
       return std::nullopt;
-    } else if (ReportIfUnreachable(cluster, stats.status())) {
-      return std::nullopt;
+    } else {
+      ReportIfUnreachable(cluster, stats.status());
     }
   }
   return std::max<int64_t>(lag, 0);

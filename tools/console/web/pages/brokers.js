@@ -27,8 +27,9 @@ import {REPLICA_STATES} from './topology.js';
 
 const ROLES = {master: ['info', 'Master'], slave: ['plain', 'Slave']};
 const roleCell = ({role}) => (role ? badge(...ROLES[role]) : muted('–'));
-const stateCell = ({state, problem}) => [
+const stateCell = ({state, problem, readOnly}) => [
   badge(...REPLICA_STATES[state]),
+  readOnly && [' ', badge('warning', 'Writes stopped')],
   problem && h('small', {}, format.sentence(problem)),
 ];
 

@@ -7,7 +7,7 @@ import {form} from '../forms.js';
 import {page} from '../layout.js';
 import {growingList} from '../lists.js';
 import {live} from '../live.js';
-import {get, navigate, query} from '../router.js';
+import {get, navigate, pageSignal, query, visit} from '../router.js';
 import {badge, card, empty, link, messagePath, muted} from '../widgets.js';
 import {messageTable, sendButton} from './message.js';
 import {topicFrame} from './topics.js';
@@ -60,8 +60,8 @@ function controls({liteTopic, ...state}) {
 }
 
 function tail(path, state) {
-  let cursor, skipped;
-  let messages = [];
+  const signal = pageSignal();
+  let {cursor, skipped, messages = []} = visit().tail ?? {};
   const load = async () => {
     const from = cursor;
     let page = await get(path, {...state, cursor, limit: TAIL_LENGTH});
@@ -79,6 +79,7 @@ function tail(path, state) {
     messages = [...distinct.values()].slice(0, TAIL_LENGTH);
     skipped ||= behind;
     cursor = next || undefined;
+    if (!signal.aborted) visit().tail = {cursor, skipped, messages};
     return page;
   };
   return live(

@@ -20,7 +20,12 @@ function detailOf({state, progress, done, total, result}) {
   if (result?.error) return result.error;
   if (total > 0) return `${format.count(done)} of ${format.count(total)}`;
   if (state === 'running') return progress;
-  return result.safeToStop !== undefined && `the replica group is ${result.safeToStop ? '' : 'not yet '}safe to stop`;
+  if (result.safeToStop === undefined) return null;
+  return `the replica group is ${result.safeToStop ? '' : 'not yet '}safe to stop, and its writes stay off`;
+}
+
+function stateOf({state, result}) {
+  return state === 'succeeded' && result.safeToStop === false ? ['warning', 'Not drained'] : STATES[state];
 }
 
 export function jobsPage() {
@@ -32,10 +37,14 @@ export function jobsPage() {
   const columns = [
     column('Job', (job) => {
       const detail = detailOf(job);
-      const what = job.description ? job.description[0].toUpperCase() + job.description.slice(1) : job.path;
-      return [what, detail && h('small', {}, format.sentence(detail))];
+      const kind = job.path.endsWith('/drain') ? 'Drain' : 'Resend';
+      return [
+        h('strong', {}, kind),
+        job.description && `: ${job.description}`,
+        detail && h('small', {}, format.sentence(detail)),
+      ];
     }),
-    column('State', ({state}) => badge(...STATES[state])),
+    column('State', (job) => badge(...stateOf(job))),
     minor(numberColumn('Started', 'startedMs', since)),
     actionColumn(stopButton),
   ];

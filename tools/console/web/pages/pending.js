@@ -13,7 +13,7 @@ import {card, clipped, empty, link, muted, since, topicLink} from '../widgets.js
 const messageLink = ({topic, broker, commitLogOffset, msgId}) =>
   link(
     url`/topics/${topic}/pending/${broker}/${commitLogOffset}?id=${msgId}`,
-    h('code.clipped', {}, msgId || 'No id'),
+    h('code.id', {}, msgId || 'No id'),
   );
 
 export function timerTopicsPage() {
@@ -37,7 +37,7 @@ export function timersPage({topic}) {
   const path = url`/topics/${topic}/timers`;
   const recall = ({msgId, recallHandle}) =>
     rowButton('Recall', msgId, {
-      title: 'Recall this message',
+      title: `Recall message ${msgId}`,
       needs: ['recall', {topic}],
       action: 'Recall',
       done: 'The message is recalled',
@@ -81,14 +81,14 @@ export function transactionsPage() {
       label: 'Open transactions',
       path: '/transactions',
       key: ({broker, msgId}) => `${broker}/${msgId}`,
-      defaults: {sort: 'storedMs'},
+      defaults: {sort: 'ageMs', order: 'desc'},
       whenEmpty: empty('No open transactions'),
       columns: [
         column('Message id', messageLink),
         column('Topic', ({topic}) => topicLink(topic), {sort: 'topic'}),
         column('Producer group', ({producerGroup}) => clipped(producerGroup), {sort: 'producerGroup'}),
         column('Keys', ({keys}) => clipped(keys)),
-        numberColumn('Sent', 'storedMs', since, {sort: 'storedMs'}),
+        numberColumn('Age', 'ageMs', format.duration, {sort: 'ageMs'}),
         column('Checks', ({checks, lastResponse}) => [checks > 0 && muted(`${lastResponse} · `), checks], {
           numeric: true,
           sort: 'checks',

@@ -229,7 +229,7 @@ function auditTable(events) {
       column('Request', ({request}) => h('code.nowrap', {}, request)),
       column('Resource', ({resource, detail}) => [
         clipped(resource),
-        detail && h('small', {}, clipped(detail)),
+        detail && h('small', {}, detail),
       ]),
       column('Result', result),
     ],

@@ -8,7 +8,7 @@ import {attributeChanges, attributeValues, changedValues} from '../forms.js';
 import {page} from '../layout.js';
 import {pagedList} from '../lists.js';
 import {live, liveInTwoParts, once} from '../live.js';
-import {ifPermitted} from '../permissions.js';
+import {ifPermitted, isPermitted} from '../permissions.js';
 import {get, navigate} from '../router.js';
 import {column, minor, numberColumn, table} from '../tables.js';
 import {card, empty, facts, groupLink, link, mono, notice, since, statistics, topicLink} from '../widgets.js';
@@ -300,7 +300,9 @@ function topicDetails({name, brokers, queues, groups}) {
 
 export function topicPage({topic}) {
   const producers = once(
-    () => get(url`/topics/${topic}/producers`),
+    // A denied read would appear in the audit log.
+    async () =>
+      (await isPermitted(['browse', {topic}])) ? get(url`/topics/${topic}/producers`) : {items: []},
     ({items, scanned}) =>
       table(
         'Producers',
