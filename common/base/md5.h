@@ -7,7 +7,7 @@
 
 namespace orbitmq {
 
-// MD5 (RFC 1321), for consistent-hash allocation and the body digests of gRPC messages. Not for security.
+// MD5 (RFC 1321), for consistent-hash allocation, and the digests that gRPC and S3 require. Not for security.
 std::array<uint8_t, 16> Md5(std::string_view text);
 
 }  // namespace orbitmq

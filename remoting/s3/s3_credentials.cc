@@ -157,7 +157,7 @@ Async<std::string> S3CredentialChain::Fetch(CurlRequest request) {
   const auto response =
       co_await Await<CurlResponse>([&](auto done) { deps_.http.Send(request, std::move(done)); });
   if (!response.ok()) co_return response.status();
-  if (response->status != 200 || response->oversized) co_return S3Error(*response);
+  if (response->status != 200 || response->oversized) co_return S3ErrorWithoutMessage(*response);
   co_return std::string(Trim(response->body));
 }
 

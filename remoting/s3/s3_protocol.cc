@@ -38,6 +38,26 @@ char DecodeXmlEntity(std::string_view entity) {
   return parsed && code < 128 ? static_cast<char>(code) : '\0';
 }
 
+Status DescribeS3Error(const CurlResponse& response, std::string_view message) {
+  constexpr size_t kMessageBytesMax = 400;
+  const std::string code = XmlText(response.body, "Code");
+  std::string text = StrCat("HTTP ", response.status);
+  if (code.size() <= 64 && IsAlphanumericOr(code, ".")) StrAppend(text, " ", code);
+  if (!message.empty()) StrAppend(text, " (", Printable(message, kMessageBytesMax), ")");
+  const bool denied = response.status == 401 || response.status == 403 || code == "ExpiredToken";
+  if (response.oversized) text += "; the response is too large";
+  // Alibaba OSS and Tencent COS take the bucket's name only in the host.
+  if (code == "SecondLevelDomainForbidden" || code == "PathStyleDomainForbidden") {
+    text += "; add addressing=host to the address";
+  } else if (denied) {
+    text += "; check the credentials, their permissions and this machine's clock";
+  }
+  if (code == "NoSuchBucket") text += "; create the bucket first";
+  if (response.status / 100 == 3 || code == "AuthorizationHeaderMalformed")
+    text += "; check the region and the endpoint";
+  return {denied ? StatusCode::kPermissionDenied : StatusCode::kUnavailable, text};
+}
+
 }  // namespace
 
 std::string S3PayloadHash(std::string_view bytes) {
@@ -106,17 +126,16 @@ std::string XmlText(std::string_view xml, const char* name) {
   return xml.starts_with(StrCat("</", name, ">")) ? text : "";
 }
 
+Status S3ErrorWithoutMessage(const CurlResponse& response) { return DescribeS3Error(response, ""); }
+
 Status S3Error(const CurlResponse& response) {
-  const std::string code = XmlText(response.body, "Code");
-  std::string text = StrCat("HTTP ", response.status);
-  if (code.size() <= 64 && IsAlphanumericOr(code, ".")) StrAppend(text, " ", code);
-  const bool denied = response.status == 401 || response.status == 403 || code == "ExpiredToken";
-  if (response.oversized) text += "; the response is too large";
-  if (denied) text += "; check the credentials, their permissions and this machine's clock";
-  if (code == "NoSuchBucket") text += "; create the bucket first";
-  if (response.status / 100 == 3 || code == "AuthorizationHeaderMalformed")
-    text += "; check the region and the endpoint";
-  return {denied ? StatusCode::kPermissionDenied : StatusCode::kUnavailable, text};
+  return DescribeS3Error(response, XmlText(response.body, "Message"));
+}
+
+void RedactCredentials(const S3Credentials& credentials, std::string& text) {
+  for (const std::string& secret : {credentials.secret, credentials.token}) {
+    if (!secret.empty()) text = Join(Split(text, secret), "***");
+  }
 }
 
 Result<Bytes> DecodeS3Range(CurlResponse response, ByteRange range) {
@@ -126,6 +145,9 @@ Result<Bytes> DecodeS3Range(CurlResponse response, ByteRange range) {
     if (response.status == 416 && code == "InvalidRange") return Bytes();
     return S3Error(response);
   }
+  // HTTP lets a server ignore a range, as Alibaba OSS does if it ends beyond the object.
+  if (response.status == 200 && range.offset == 0 && !response.oversized && response.content_range.empty())
+    return Bytes(std::move(response.body));
   const int64_t total = ParseInt<int64_t>(Split(response.content_range, '/').back()).value_or(0);
   const int64_t count = total > range.offset ? std::min(range.bytes, total - range.offset) : -1;
   if (response.oversized || count != std::ssize(response.body) ||

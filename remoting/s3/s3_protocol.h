@@ -44,9 +44,11 @@ CurlRequest SignS3Request(S3Request request, const S3Signer& signer);
 // The text of the first element of that name, or "" if there is none or it is malformed.
 std::string XmlText(std::string_view xml, const char* name);
 
-// Describes a failed request by its status and error code. Omits the server's message, which can quote
-// credentials. Never returns kNotFound.
+// Describes a failed request by its status and error code. Never returns kNotFound.
+Status S3ErrorWithoutMessage(const CurlResponse& response);
+// Adds the server's message. It can quote credentials, so call RedactCredentials first.
 Status S3Error(const CurlResponse& response);
+void RedactCredentials(const S3Credentials& credentials, std::string& text);
 
 // These return kUnavailable for a malformed response, because kCorrupt would blame the stored object.
 Result<Bytes> DecodeS3Range(CurlResponse response, ByteRange range);

@@ -6,8 +6,11 @@
 #include <string>
 #include <utility>
 
+#include "common/base/base64.h"
+#include "common/base/md5.h"
 #include "common/base/strings.h"
 #include "common/env/async.h"
+#include "common/env/log_throttle.h"
 #include "common/env/platform.h"
 #include "remoting/s3/s3_credentials.h"
 
@@ -15,12 +18,17 @@ namespace orbitmq::net {
 namespace {
 
 constexpr int64_t kSlowestBytesPerSecond = 256 << 10;
+constexpr Millis kThrottledBackoffMax{10'000};
 
 bool IsTransient(const Result<CurlResponse>& response) {
   if (!response.ok()) return response.status().code() != StatusCode::kPermissionDenied;
   const long status = response->status;
   return (status >= 500 && status != 501) || status == 408 || status == 429 ||
          (status == 400 && XmlText(response->body, "Code") == "RequestTimeout");
+}
+
+bool IsThrottled(const Result<CurlResponse>& response) {
+  return response.ok() && (response->status == 503 || response->status == 429);
 }
 
 bool RejectsToken(const Result<CurlResponse>& response) {
@@ -35,6 +43,7 @@ class S3Store final : public ObjectStore {
  public:
   S3Store(Env& env, S3Address address, S3Options options, std::unique_ptr<CurlClient> http)
       : clock_(env.clock()),
+        log_(env.log()),
         address_(std::move(address)),
         options_(std::move(options)),
         random_(env.NewRandom("s3")),
@@ -96,6 +105,10 @@ class S3Store final : public ObjectStore {
   Async<CurlResponse> Exchange(S3Request request, MonoTime deadline) {
     Millis backoff = options_.first_backoff;
     bool renewed = false;
+    const MonoTime began = clock_.Monotonic();
+    const Duration allowed = deadline - began;
+    const MonoTime throttled_until =
+        request.method == "DELETE" ? deadline : began + options_.throttling_timeout;
     for (int attempt = 1;; ++attempt) {
       const auto credentials =
           co_await Await<S3Credentials>([&](auto done) { credentials_.Get(std::move(done)); });
@@ -104,23 +117,36 @@ class S3Store final : public ObjectStore {
       outgoing.deadline = deadline;
       auto response =
           co_await Await<CurlResponse>([&](auto done) { http_->Send(std::move(outgoing), std::move(done)); });
+      if (response.ok() && response->status / 100 != 2) RedactCredentials(*credentials, response->body);
       if (RejectsToken(response) && !std::exchange(renewed, true)) {
         credentials_.Forget(*credentials);
         continue;
       }
       const MonoTime next =
           clock_.Monotonic() + Millis(random_.Between(backoff.count() / 2, backoff.count()));
-      if (!IsTransient(response) || attempt >= limits::kS3AttemptsMax || next >= deadline)
+      const bool waits = IsThrottled(response) && options_.throttling_timeout > Millis(0);
+      if (waits ? next >= throttled_until
+                : !IsTransient(response) || attempt >= limits::kS3AttemptsMax || next >= deadline)
         co_return std::move(response);
+      if (waits) {
+        if (throttling_notices_.Allows(clock_))
+          log_.Warn("the bucket asks for fewer requests; retrying", {{"error", S3Error(*response).text()}});
+        --attempt;
+        deadline = std::max(deadline, std::min(next + allowed, throttled_until));
+      }
       const auto slept = co_await SleepUntil(*control_, next);
       if (!slept.ok()) co_return slept.status();
-      backoff *= 3;
+      backoff = waits ? std::min(backoff * 3, kThrottledBackoffMax) : backoff * 3;
     }
   }
 
   Async<Done> Write(S3Request request) {
     const auto hashed = co_await RunOn(*hasher_, [&] {
-      if (!owner_.expired()) request.body_hash = S3PayloadHash(request.body.view());
+      if (owner_.expired() || request.method != "PUT") return Status();
+      request.body_hash = S3PayloadHash(request.body.view());
+      // Object Lock needs a checksum, and this is the only kind that every provider knows.
+      const auto digest = Md5(request.body.view());
+      request.headers["content-md5"] = Base64(std::string(digest.begin(), digest.end()));
       return Status();
     });
     if (!hashed.ok()) co_return hashed.status();
@@ -168,6 +194,8 @@ class S3Store final : public ObjectStore {
   }
 
   Clock& clock_;
+  Logger& log_;
+  LogThrottle throttling_notices_;
   const S3Address address_;
   const S3Options options_;
   Random random_;

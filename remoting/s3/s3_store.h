@@ -17,6 +17,9 @@ struct S3Options {
   Millis timeout{60'000};
   std::chrono::seconds stall_timeout{15};  // Ends an attempt that transfers nothing. At least 1.
   Millis first_backoff{200};               // Triples with each further attempt.
+  // If positive, an operation that the server asks to slow down is retried for this long, instead of a few
+  // times. A deletion is retried only within `timeout`, because the caller's lock may expire.
+  Millis throttling_timeout{0};
 };
 
 // Opens `s3://BUCKET[/PREFIX][?endpoint=URL&region=R&caFile=PATH&addressing=path|host]`, without network I/O.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "common/base/injected_bug.h"
@@ -48,6 +49,11 @@ void AddSegment(const Manifest& manifest, uint64_t upload_id, Catalog& catalog) 
     queue.in_light_queues |= listed.in_light_queues;
   }
   catalog.queues = std::move(queues);
+}
+
+// kCorrupt would start a check of the local log.
+Status AsBucketFault(const Status& error) {
+  return IsMissingOrCorrupt(error) ? Status(StatusCode::kUnavailable, error.text()) : error;
 }
 
 std::string NewestManifestKey(const Catalog& catalog) {
@@ -131,6 +137,8 @@ Async<Done> ArchiveUploader::ArchiveSegment(std::shared_ptr<SegmentFile> segment
     Result<Manifest> uploaded = co_await Upload(packer, target);
     if (!uploaded.ok()) co_return uploaded.status();
     manifest = *std::move(uploaded);
+    const Result<Done> read = co_await ReadBack(target);
+    if (!read.ok()) co_return read.status().Annotate("the upload cannot be read back");
     const Result<Done> checked = co_await CheckAgainstLog(*manifest);
     if (!checked.ok()) co_return checked;
   }
@@ -164,6 +172,28 @@ Async<Done> ArchiveUploader::CheckAgainstLog(const Manifest& manifest) {
     if (!step.ok() || *step == Progress::kIdle) co_return ToResult(step.status());
     (void)co_await SleepUntil(context_.executor, context_.env.clock().Monotonic());
   }
+}
+
+// A segment in the catalog may leave the disk, so first prove that this bucket serves the requests of a
+// reader.
+Async<Done> ArchiveUploader::ReadBack(const ArchivedSegment& target) {
+  if (has_read_back_) co_return Done{};
+  Async<ManifestRef> download = context_.bucket.GetManifest(target);
+  const Result<ManifestRef> manifest = co_await download;
+  if (!manifest.ok()) co_return AsBucketFault(manifest.status());
+  for (const ManifestQueue& queue : (*manifest)->queues | std::views::reverse) {
+    if (queue.blocks.empty()) continue;
+    const BlockRef& block = queue.blocks.back();
+    const Pending<Bytes> range =
+        context_.bucket.Get(target.ObjectKey(block.object), {block.position, block.bytes});
+    const Result<Bytes> bytes = co_await range.Wait();
+    const Status decoded =
+        bytes.ok() ? DecodeBlock(queue.key, block, bytes->view(), block.position).status() : bytes.status();
+    if (!decoded.ok()) co_return AsBucketFault(decoded);
+    has_read_back_ = true;
+    break;
+  }
+  co_return Done{};
 }
 
 Async<Done> ArchiveUploader::PrepareBucket(const Catalog& catalog) {

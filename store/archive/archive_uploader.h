@@ -35,6 +35,7 @@ class ArchiveUploader final {
  private:
   Async<Done> ArchiveSegment(std::shared_ptr<SegmentFile> segment);
   Async<Done> CheckAgainstLog(const Manifest& manifest);
+  Async<Done> ReadBack(const ArchivedSegment& target);
   Async<Done> PrepareBucket(const Catalog& catalog);
   Async<Manifest> Upload(SegmentPacker& packer, const ArchivedSegment& target);
   Async<Done> Put(std::string key, Bytes content);
@@ -43,6 +44,7 @@ class ArchiveUploader final {
   CatalogWriter& writer_;
   Random random_;
   uint64_t upload_id_ = 0;
+  bool has_read_back_ = false;
   LogOffset upload_id_continues_at_{-1};
   std::vector<std::string> abandoned_;  // The keys of an attempt that no catalog can refer to.
   Lifetime lifetime_;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# These tests download their servers, so they cannot use OWN_NETWORK.
+# Tests that download their servers cannot use OWN_NETWORK.
 set(backup_test Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/backup_test.py" "${PROJECT_BINARY_DIR}/bin")
 set(programs mqstore mqbroker mqnamesrv)
 orbitmq_script_test(NAME s3_backup LABEL s3 COMMAND ${backup_test} garage TARGETS ${programs})
@@ -15,6 +15,8 @@ orbitmq_script_test(NAME s3_archive_admin LABEL s3-servers TIMEOUT 300 TARGETS $
     "${PROJECT_BINARY_DIR}/bin")
 orbitmq_script_test(NAME s3_tiered LABEL s3 TARGETS mqbroker mqnamesrv mqadmin
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/tiered_test.py" "${PROJECT_BINARY_DIR}/bin")
+orbitmq_script_test(NAME s3_providers LABEL s3 OWN_NETWORK TARGETS ${programs}
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/providers_test.py" "${PROJECT_BINARY_DIR}/bin")
 
 set(peers "${PROJECT_BINARY_DIR}/peers")
 if(DEFINED ENV{ORBITMQ_PEERS})

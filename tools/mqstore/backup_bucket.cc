@@ -84,11 +84,21 @@ class BackupBucket final : public BackupMedium {
     auto piece = reads_.front().get();
     reads_.pop_front();
     announced_.pop_front();
-    for (std::string bytes; piece.ok(); piece = StartRead(file, std::ssize(bytes)).get()) {
+    if (!piece.ok()) return piece.status();
+    std::string bytes(piece->view());
+    if (std::ssize(bytes) < kBucketReadBytes) return bytes;
+    // Some providers ignore a range that ends beyond the object, so the rest needs its size.
+    const auto listed = store_.ListAll(file.key);
+    if (!listed.ok()) return listed.status();
+    if (listed->empty() || listed->front().key != file.key)
+      return Status(StatusCode::kUnavailable, StrCat(options_.name, "/", file.key, " has disappeared"));
+    const ObjectEntry wanted{file.key, std::min(file.bytes, listed->front().bytes)};
+    while (std::ssize(bytes) < wanted.bytes && !piece->empty()) {
+      piece = StartRead(wanted, std::ssize(bytes)).get();
+      if (!piece.ok()) return piece.status();
       bytes += piece->view();
-      if (std::ssize(*piece) < kBucketReadBytes || std::ssize(bytes) == file.bytes) return bytes;
     }
-    return piece.status();
+    return bytes;
   }
 
   Status Write(const std::string& key, std::string_view bytes) override {
@@ -161,10 +171,11 @@ class BackupBucket final : public BackupMedium {
 
   Status RenewLease() {
     const std::string next = StrCat("locks/", env_.clock().WallMillis(), "-", ++renewals_, run_);
-    if (Status s = store_.Put(next, Bytes(env_.identity().host_name + "\n")); !s.ok()) return s;
-    if (Status s = CheckLeases(next); !s.ok()) {
-      (void)store_.Delete(next);
-      return s;
+    Status taken = store_.Put(next, Bytes(env_.identity().host_name + "\n"));
+    if (taken.ok()) taken = CheckLeases(next);
+    if (!taken.ok()) {
+      (void)store_.Delete(next);  // Even a failed upload may have stored it.
+      return taken;
     }
     lease_ = next;
     return {};

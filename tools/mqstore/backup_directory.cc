@@ -2,6 +2,7 @@
 #include "tools/mqstore/backup_directory.h"
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <utility>
 
@@ -49,7 +50,7 @@ Result<std::unique_ptr<BackupDirectory>> BackupDirectory::Open(Env& env, const L
     if (!disk.ok()) return disk.status();
     return std::make_unique<BackupDirectory>(location.path, *std::move(disk));
   }
-  auto store = net::OpenS3Store(env, location.path);
+  auto store = net::OpenS3Store(env, location.path, {.throttling_timeout = std::chrono::minutes(5)});
   if (!store.ok()) return store.status();
   const std::string name(Split(location.path, '?')[0]);
   auto bucket = OpenBackupBucket(env, *std::move(store), {name, use, location.take_over});
@@ -86,11 +87,22 @@ Result<BackupManifest> BackupDirectory::Load(int64_t id) {
 Result<int64_t> BackupDirectory::Commit(const BackupManifest& manifest) {
   // Reused chunks count too, because an interrupted backup may have left their directories unsynced.
   if (Status s = medium_->Sync("chunks", ChunksOf(manifest, ChunkOf)); !s.ok()) return s;
+  // A provider may accept uploads that it does not return as a restore asks for them.
+  constexpr char kUnreadable[] = "the backup cannot be read back";
+  const auto with_data =
+      std::ranges::find_if(manifest.files, [](const auto& file) { return !file.second.extents.empty(); });
+  if (with_data != manifest.files.end()) {
+    const Status read = ReadChunk(with_data->second.extents.back()).status();
+    if (!read.ok())
+      return read.Annotate(
+          StrCat(kUnreadable, read.code() == StatusCode::kCorrupt ? "; take one with --full" : ""));
+  }
   auto ids = Ids();
   if (!ids.ok()) return ids.status();
   const int64_t id = ids->empty() ? 1 : ids->back() + 1;
   if (Status s = medium_->Write(BackupManifestKey(id), manifest.Encode()); !s.ok()) return s;
   if (Status s = medium_->Sync("manifests", {}); !s.ok()) return s;
+  if (const auto loaded = Load(id); !loaded.ok()) return loaded.status().Annotate(kUnreadable);
   return id;
 }
 

@@ -209,7 +209,7 @@ TEST_F(S3StoreTest, Get_Fails_IsNotFoundOnlyForNoSuchKey) {
   torn.pop_back();
   for (const std::string& response :
        {HttpError(404, "NoSuchBucket"), Http(404, "<html>"), HttpError(403, "AccessDenied"),
-        HttpError(500, "NoSuchKey"), Http(200, "ab"), Http(200), Http(416),
+        HttpError(500, "NoSuchKey"), Http(200, "abc"), Http(416),
         Http(206, "abc", "Content-Range: bytes 0-1/2\r\n"), Http(404, std::string(70'000, 'x')), torn}) {
     s3_.On("GET", {response});
     const Status status = Read();
@@ -217,6 +217,27 @@ TEST_F(S3StoreTest, Get_Fails_IsNotFoundOnlyForNoSuchKey) {
   }
   s3_.On("GET", {HttpError(404, "NoSuchKey")});
   EXPECT_EQ(Read().code(), StatusCode::kNotFound);
+}
+
+TEST_F(S3StoreTest, Get_RangeIsIgnored_IsAcceptedOnlyFromTheStart) {
+  s3_.On("GET", {Http(200, "ab")});
+  EXPECT_EQ(Store().Get("k", {0, 9}).value().view(), "ab");
+  EXPECT_EQ(Store().Get("k", {1, 9}).status().code(), StatusCode::kUnavailable);
+}
+
+TEST_F(S3StoreTest, Error_CarriesTheMessageWithoutCredentials) {
+  variables_["AWS_SESSION_TOKEN"] = "TOKEN";
+  s3_.On("GET", {Http(400, "<Code>Bad</Code><Message>TOKEN and HIDDEN are wrong</Message>")});
+  EXPECT_PRED2(Has, Read().text(), "HTTP 400 Bad (*** and *** are wrong)");
+}
+
+TEST_F(S3StoreTest, Throttling_IsRetriedUntilItsOwnTimeout) {
+  options_.throttling_timeout = std::chrono::seconds(2);
+  std::vector<std::string> responses(limits::kS3AttemptsMax + 1, HttpError(503, "SlowDown"));
+  responses.insert(responses.end(), {TwoBytes(), HttpError(503, "SlowDown")});
+  s3_.On("GET", responses);
+  EXPECT_TRUE(Read().ok());
+  EXPECT_PRED2(Has, Read().text(), "SlowDown");
 }
 
 TEST_F(S3StoreTest, Redirect_IsNotFollowed) {
@@ -241,9 +262,10 @@ TEST_F(S3StoreTest, PutAndDelete_ArePlainRequests) {
   for (const std::string& request : s3_.Requests()) {
     const auto lines = Split(Split(request, "\r\n\r\n")[0], "\r\n");
     for (size_t i = 1; i < lines.size(); ++i) {
-      EXPECT_PRED2(Has,
-                   "host accept authorization content-length content-type x-amz-date x-amz-content-sha256",
-                   AsciiLower(Split(lines[i], ':')[0]));
+      EXPECT_PRED2(
+          Has,
+          "host accept authorization content-length content-md5 content-type x-amz-date x-amz-content-sha256",
+          AsciiLower(Split(lines[i], ':')[0]));
     }
   }
   EXPECT_FALSE(Store().Put("a %/b", {}).ok());
