@@ -84,6 +84,8 @@ Status LoadTrust(SSL_CTX* context, const TlsOptions& options) {
   }
   if (SSL_CTX_load_verify_locations(context, options.trusted_ca_path.c_str(), nullptr) != 1)
     return BadFile("trusted certificates", options.trusted_ca_path);
+  // Any certificate in the file ends a chain, because cert-manager may write only the issuing intermediate.
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   return Status::Ok();
 }
 

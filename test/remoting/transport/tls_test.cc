@@ -36,6 +36,9 @@ class Certificates final {
         Run(key + "-subj /CN=server -keyout server.key -out server.csr") &&
         Run("openssl x509 -req -in server.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 2 "
             "-extfile names -out server.pem") &&
+        Run(key + "-x509 -subj /CN=issuing -CA ca.pem -CAkey ca.key -keyout issuing.key -out issuing.pem") &&
+        Run("openssl x509 -req -in server.csr -CA issuing.pem -CAkey issuing.key -CAcreateserial -days 2 "
+            "-extfile names -out issued.pem") &&
         Run("openssl req -newkey rsa:2048 -nodes -x509 -subj /CN=rsa -keyout rsa.key -out rsa.pem") &&
         Run("openssl ec -in server.key -aes128 -passout pass:secret -out locked.key");
   }
@@ -112,6 +115,20 @@ TEST_F(TlsTest, WrongName_IsRejectedBeforeAnythingIsSent) {
   EXPECT_EQ(reply.status().code(), StatusCode::kUnavailable) << reply.status().ToString();
   EXPECT_NE(reply.status().text().find("certificate verify failed"), std::string_view::npos)
       << reply.status().ToString();
+}
+
+TEST_F(TlsTest, IntermediateCaInTheTrustFile_TrustsWhatItIssued) {
+  TlsOptions issued = ServerFiles();
+  issued.certificate_path = Path("issued.pem");
+  StartServer({.listen = {{"0.0.0.0", 0}}, .tls_mode = TlsMode::kEnforcing, .tls = Server(issued)});
+  Client(TlsClient("issuing.pem"));
+  EXPECT_TRUE(EchoAt("localhost").ok());
+}
+
+TEST_F(TlsTest, IntermediateCaInTheTrustFile_DoesNotTrustItsRoot) {
+  StartTls(TlsMode::kEnforcing);
+  Client(TlsClient("issuing.pem"));
+  EXPECT_FALSE(EchoAt("localhost").ok());
 }
 
 TEST_F(TlsTest, WrongCa_IsRejected) {
