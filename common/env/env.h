@@ -26,7 +26,7 @@ struct ProcessIdentity {
   std::string ip;  // The first IPv4 address that is not loopback, or "127.0.0.1".
   int64_t pid = 0;
   std::vector<std::string>
-      bridge_ips{};       // The IPv4 addresses of Docker's bridges (the interfaces docker* and br-*).
+      bridge_ips{};       // The IPv4 addresses of the networks for containers and virtual machines.
   std::string boot_id{};  // Changes on every reboot. Empty if unavailable.
   Release release = ThisRelease();
 };

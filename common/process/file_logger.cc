@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/process/file_logger.h"
 
+#include <unistd.h>
+
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <exception>
 #include <future>
 #include <mutex>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -15,7 +19,6 @@
 #include <spdlog/details/file_helper.h>
 #include <spdlog/details/os.h>
 #include <spdlog/sinks/base_sink.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
 #include "common/base/strings.h"
@@ -91,6 +94,21 @@ class RotatedFileSink final : public spdlog::sinks::base_sink<std::mutex> {
   bool open_ = false;
 };
 
+// spdlog's sink holds the stdio lock while it writes. If nobody reads the pipe, exit() would wait for it.
+class StderrSink final : public spdlog::sinks::base_sink<std::mutex> {
+ protected:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t text;
+    formatter_->format(message, text);
+    for (std::string_view rest(text.data(), text.size()); !rest.empty();) {
+      const ssize_t written = ::write(STDERR_FILENO, rest.data(), rest.size());
+      if (written < 0 && errno != EINTR) return;
+      if (written > 0) rest.remove_prefix(static_cast<size_t>(written));
+    }
+  }
+  void flush_() override {}
+};
+
 class FlushSignal final : public spdlog::sinks::base_sink<std::mutex> {
  public:
   std::future<void> reached() { return reached_.get_future(); }
@@ -109,7 +127,8 @@ class SpdlogLogger final : public FileLogger {
   ~SpdlogLogger() override {
     if (logger_ != nullptr) {  // Null if the file could not be opened.
       ReportDropped(pool_->overrun_counter());
-      logger_->flush();
+      // A thread that is blocked in a write cannot be joined, so it is left to the end of the process.
+      if (!Drain()) (void)std::make_unique<Abandoned>(pool_, logger_, flushes_).release();
     }
     // Drains the queue and joins the thread. The pool must be destroyed before the logger; otherwise a queued
     // line could hold the last reference to the logger and destroy it on the pool's own thread.
@@ -121,7 +140,7 @@ class SpdlogLogger final : public FileLogger {
       pool_ = std::make_shared<spdlog::details::thread_pool>(limits::kLogLinesInFlightMax, 1);
       spdlog::sink_ptr sink;
       if (options_.path.empty()) {
-        sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
+        sink = std::make_shared<StderrSink>();
       } else {
         file_ = std::make_shared<RotatedFileSink>(options_);
         sink = file_;
@@ -158,18 +177,30 @@ class SpdlogLogger final : public FileLogger {
     }
     return {};
   }
+  void Flush() override { (void)AwaitFlush(); }
+
+ private:
+  using LoggerPtr = std::shared_ptr<spdlog::async_logger>;
+  using Abandoned =
+      std::tuple<std::shared_ptr<spdlog::details::thread_pool>, LoggerPtr, std::vector<LoggerPtr>>;
+
+  // Returns false if nothing is written for a second.
+  bool Drain() {
+    for (size_t queued = pool_->queue_size(); !AwaitFlush(); queued = pool_->queue_size()) {
+      if (pool_->queue_size() >= queued) return false;
+    }
+    return true;
+  }
   // spdlog only enqueues a flush. A second flush, queued after it, signals when the first has completed.
-  void Flush() override {
+  bool AwaitFlush() {
     logger_->flush();
     const auto signal = std::make_shared<FlushSignal>();
     const std::future<void> reached = signal->reached();
     flushes_.push_back(std::make_shared<spdlog::async_logger>("flush", signal, pool_,
                                                               spdlog::async_overflow_policy::overrun_oldest));
     flushes_.back()->flush();
-    (void)reached.wait_for(std::chrono::seconds(1));
+    return reached.wait_for(std::chrono::seconds(1)) == std::future_status::ready;
   }
-
- private:
   // While the queue is full, reporting dropped lines would drop yet another one.
   void MaybeReportDropped() {
     const size_t dropped = pool_->overrun_counter();

@@ -8,11 +8,13 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/env/platform.h"
@@ -31,20 +33,31 @@ class SystemClock final : public Clock {
   }
 };
 
+// The networks of containers and virtual machines. A bridge with another name, such as br0, is the host's
+// own.
+bool IsGuestNetwork(std::string_view name) {
+  constexpr std::string_view kPrefixes[] = {"docker", "br-",   "podman",  "cni",    "virbr",
+                                            "lxcbr",  "lxdbr", "incusbr", "flannel"};
+  return std::ranges::any_of(kPrefixes, [name](std::string_view prefix) { return name.starts_with(prefix); });
+}
+
 // Sets ip and bridge_ips.
 void FindAddresses(ProcessIdentity& identity) {
+  std::string first_bridge;
   ifaddrs* interfaces = nullptr;
   if (getifaddrs(&interfaces) != 0) interfaces = nullptr;
   for (const ifaddrs* entry = interfaces; entry != nullptr; entry = entry->ifa_next) {
     if (entry->ifa_addr == nullptr || entry->ifa_addr->sa_family != AF_INET) continue;
     char text[INET_ADDRSTRLEN] = "";
     inet_ntop(AF_INET, &reinterpret_cast<const sockaddr_in*>(entry->ifa_addr)->sin_addr, text, sizeof(text));
-    const std::string_view name = entry->ifa_name;
-    if (name.starts_with("docker") || name.starts_with("br-")) identity.bridge_ips.emplace_back(text);
+    const bool for_guests = IsGuestNetwork(entry->ifa_name);
+    if (for_guests) identity.bridge_ips.emplace_back(text);
     if ((entry->ifa_flags & IFF_LOOPBACK) != 0 || (entry->ifa_flags & IFF_UP) == 0) continue;
-    if (identity.ip.empty()) identity.ip = text;
+    std::string& first = for_guests ? first_bridge : identity.ip;
+    if (first.empty()) first = text;
   }
   if (interfaces != nullptr) freeifaddrs(interfaces);
+  if (identity.ip.empty()) identity.ip = first_bridge;
   if (identity.ip.empty()) identity.ip = "127.0.0.1";
 }
 

@@ -139,6 +139,8 @@ orbitmq_test(NAME flush_timeout_test
 orbitmq_script_test(NAME exposure LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/exposure_test.py" $<TARGET_FILE_DIR:mqbroker>
   TARGETS mqbroker mqnamesrv mqcontroller mqadmin)
+orbitmq_script_test(NAME mqbroker_host LABEL e2e-long OWN_NETWORK TARGETS mqbroker
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/host_test.py" $<TARGET_FILE:mqbroker>)
 orbitmq_script_test(NAME mqbroker LABEL e2e
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqbroker_test.py" $<TARGET_FILE:mqbroker>
     $<TARGET_FILE:mqnamesrv> $<TARGET_FILE:mqcontroller> $<TARGET_FILE:mqadmin>

@@ -69,9 +69,9 @@ TEST(FileLogger, StuckFile_DropsOldestLinesAndReportsCount) {
   const size_t lost = kLines - Count(text, "line number=");
   EXPECT_GT(lost, kLines / 4);
   const size_t reported = std::stoul(text.substr(text.find(marker) + marker.size()));
-  // The report itself may have displaced up to two more lines.
+  // The report and the final flush may have displaced up to three more lines.
   EXPECT_LE(reported, lost);
-  EXPECT_GE(reported + 2, lost);
+  EXPECT_GE(reported + 3, lost);
 }
 
 std::string ReadFile(const std::string& path) {
