@@ -36,6 +36,7 @@ tls: {existingSecret: own-tls}
 console: {hosts: [mq.example.com], tlsSecret: own-https, env: [{name: TZ, value: UTC}]}
 networkPolicy: {monitoring: []}
 seLinuxLevel: ""
+platformAssignsUser: true
 """)
 WITH_BUCKET = yaml.safe_load("""
 bucket: {url: "s3://mq-data/prod/?region=eu-west-1&addressing=path", existingSecret: s3}

@@ -164,7 +164,7 @@ class Nodes:
 
     def _run(self, pod, deleted):
         with self._recording(pod.name):
-            if pod.spec["restartPolicy"] == "Never":
+            if pod.spec["restartPolicy"] != "Always":
                 succeeded = all(self._start(pod, spec).process.wait() == 0 for spec in pod.specs())
                 self._report(pod, "Succeeded" if succeeded else "Failed")
                 deleted.wait()

@@ -466,6 +466,17 @@ def chart_rejects_bad_values(_):
 
 
 @case
+def every_container_has_requests_and_the_user_can_be_left_to_the_platform(_):
+    for values, user in ((chart.WITH_BUCKET, 10001), (chart.CUSTOMIZED, None)):
+        for name, workload in chart.workloads(chart.render(values)):
+            pod = workload["template"]["spec"]
+            assert pod["securityContext"].get("runAsUser") == user, name
+            assert pod.get("restartPolicy") != "Never", name
+            for container in pod.get("initContainers", []) + pod["containers"]:
+                assert container["resources"]["requests"], (name, container["name"])
+
+
+@case
 def chart_keeps_groups_and_secrets_apart(_):
     one, two = chart.render(), chart.render({"groups": [{"name": "broker-a"}, {"name": "broker-b"}]})
     changed = [key for key in one if key[0] != "Secret" and one[key] != two[key]]

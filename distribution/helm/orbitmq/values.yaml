@@ -52,6 +52,9 @@ broker:
     claim: ""
     schedule: "0 3 * * *"
     keep: 7
+    # Of each container of the job.
+    resources:
+      requests: {cpu: 100m, memory: 256Mi}
 
 # The three NameServers, each with an embedded controller. The keys mean the same as under `broker`.
 namesrv:
@@ -116,6 +119,9 @@ monitoring:
   labels: {}
   # The servers' metricsAllowedAddresses. Pods have no fixed addresses, so the NetworkPolicy limits access.
   allowedAddresses: [0.0.0.0/0, "::/0"]
+
+# Leaves the pods' user and group ids to the platform, as OpenShift requires. Otherwise they are 10001.
+platformAssignsUser: false
 
 # The pods' SELinux level. With a level of its own, a backup pod would relabel the broker's volume and lock the
 # broker out. Set it to "" if the platform gives each namespace a level.

@@ -162,11 +162,18 @@ class EvhttpServer final : public WebServer {
   Timer resume_accepting_;
 };
 
+// A kernel can be started without it.
+bool HasIpv6() {
+  const int probe = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  return probe >= 0 && evutil_closesocket(probe) == 0;
+}
+
 Status EvhttpServer::Bind() {
   evutil_addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   // Browsers try both addresses of localhost, but other clients often try only this one.
-  const std::string host = options_.listen.host == "localhost" ? "127.0.0.1" : options_.listen.host;
+  std::string host = options_.listen.host == "localhost" ? "127.0.0.1" : options_.listen.host;
+  if (host == "::" && !HasIpv6()) host = "0.0.0.0";
   evutil_addrinfo* found = nullptr;
   const int error = evutil_getaddrinfo(host.c_str(), StrCat(options_.listen.port).c_str(), &hints, &found);
   if (error != 0) return {StatusCode::kInvalidArgument, evutil_gai_strerror(error)};

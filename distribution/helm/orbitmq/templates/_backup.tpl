@@ -7,6 +7,7 @@
 {{- $backups := print "/backup/" $name }}
 {{- $mounts := list (dict "name" "backup" "mountPath" "/backup") }}
 {{- $env := list }}
+{{- $resources := .values.backup.resources | default dict | toJson }}
 {{- if $bucket.url }}
   {{- $backups = include "orbitmq.bucketAddress" (list .root (print "backups/" .values.name)) }}
   {{- $mounts = list }}
@@ -34,7 +35,8 @@ spec:
             app.kubernetes.io/component: backup
         spec:
           {{- include "orbitmq.podFields" (list .root .values) | nindent 10 }}
-          restartPolicy: Never
+          {{- /* A new pod may have no network until its NetworkPolicy applies, so retry in the same one. */}}
+          restartPolicy: OnFailure
           {{- /* Only one host name may write the backups in a bucket. */}}
           hostname: {{ $name }}-0
           {{- /* Pods can share a ReadWriteOnce volume only on one node. */}}
@@ -48,9 +50,11 @@ spec:
             {{- /* Backups of a stale or empty replica must not displace good ones. */}}
             - name: in-sync
               {{- include "orbitmq.containerFields" .root | nindent 14 }}
+              resources: {{ $resources }}
               command: [mqadmin, health, --ready, "{{ $name }}-0.{{ include "orbitmq.domain" .root }}:5557"]
             - name: backup
               {{- include "orbitmq.containerFields" .root | nindent 14 }}
+              resources: {{ $resources }}
               command: [mqstore, backup, /var/lib/orbitmq/data, {{ quote $backups }}]
               env: {{ toJson $env }}
               {{- /* mqstore leaves the time of the backup in the data directory, for the broker's metrics. */}}
@@ -61,6 +65,7 @@ spec:
           {{- end }}
             - name: prune
               {{- include "orbitmq.containerFields" .root | nindent 14 }}
+              resources: {{ $resources }}
               command: [mqstore, prune-backups, {{ quote $backups }}, --keep, "{{ .values.backup.keep }}", --yes]
               env: {{ toJson $env }}
               volumeMounts: {{ toJson $mounts }}
@@ -68,6 +73,7 @@ spec:
           containers:
             - name: verify
               {{- include "orbitmq.containerFields" .root | nindent 14 }}
+              resources: {{ $resources }}
               command: [mqstore, verify-backups, {{ quote $backups }}]
               volumeMounts: {{ toJson $mounts }}
           {{- end }}

@@ -58,9 +58,11 @@ serviceAccountName: {{ quote . }}
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
+  {{- if not (first .).Values.platformAssignsUser }}
   runAsUser: 10001
   runAsGroup: 10001
   fsGroup: 10001
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
   {{- with (first .).Values.seLinuxLevel }}

@@ -31,7 +31,7 @@ spec:
       containers:
         - name: console
           {{- include "orbitmq.containerFields" . | nindent 10 }}
-          command: [mqadmin, console, --listen, "0.0.0.0:8443", --access-control, "true",
+          command: [mqadmin, console, --listen, "[::]:8443", --access-control, "true",
                     --allowed-hosts, {{ include "orbitmq.consoleHosts" . | quote }},
                     --https-cert, /etc/orbitmq/https/tls.crt, --https-key, /etc/orbitmq/https/tls.key]
           env:
