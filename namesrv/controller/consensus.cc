@@ -20,6 +20,13 @@ constexpr Duration kPeerProbeTimeout = std::chrono::milliseconds(1500);
 constexpr Duration kEngineRestartInterval = std::chrono::seconds(1);
 // Shorter problems are normal during startup or an election.
 constexpr Duration kProblemLoggedAfter = std::chrono::seconds(3);
+// An idle controller saves nothing, so one slow save must not delay every later election.
+constexpr Duration kSaveRemembered = std::chrono::seconds(30);
+constexpr Duration kSlowSave = std::chrono::milliseconds(250);
+
+Duration IfRecent(const RaftEngine::Save& save, MonoTime now) {
+  return now - save.ended < kSaveRemembered ? save.took : Duration::zero();
+}
 
 size_t VoterCount(const std::vector<RaftMember>& members) {
   return static_cast<size_t>(std::ranges::count(members, Role::kVoter, &RaftMember::role));
@@ -89,6 +96,7 @@ void Consensus::Tick() {
   CHECK_ON(deps_.executor);
   const MonoTime now = deps_.env.clock().Monotonic();
   tick_ = deps_.executor.PostAt(now + RaftEngine::kTickEvery, [this] { Tick(); });
+  AdaptToDisks();
   engine_->Tick();
   ProcessEngineState();
   if (!engine_->status().ok() && now >= next_engine_restart_) ReplaceEngine();
@@ -101,6 +109,24 @@ void Consensus::Tick() {
   if (now - healthy_at_ > kProblemLoggedAfter && problem_throttle_.Allows(deps_.env.clock())) {
     deps_.env.log().Warn("this controller is unhealthy", {{"reason", problem}});
   }
+}
+
+std::pair<std::string, Duration> Consensus::SlowestSave() const {
+  const MonoTime now = deps_.env.clock().Monotonic();
+  std::pair slowest{deps_.name, IfRecent(engine_->last_save(), now)};
+  for (const auto& [name, peer] : peers_) {
+    const Duration took = IfRecent(peer.reported_save, now);
+    if (took > slowest.second) slowest = {name, took};
+  }
+  return slowest;
+}
+
+void Consensus::AdaptToDisks() {
+  const auto [name, took] = SlowestSave();
+  if (engine_->status().ok()) engine_->AllowForSaves(took);
+  if (took < kSlowSave || !slow_disk_throttle_.Allows(deps_.env.clock())) return;
+  deps_.env.log().Warn("the disk under a controller's controllerStorePath is slow, which delays failovers",
+                       {{"controller", name}, {"save_ms", took / Millis(1)}});
 }
 
 void Consensus::Receive(RaftMessage message) {
@@ -166,7 +192,8 @@ Hello Consensus::hello() const {
           static_cast<int64_t>(state.founder),
           static_cast<int64_t>(state.last_index()),
           deps_.format_level.active(),
-          deps_.format_level.release().level_max};
+          deps_.format_level.release().level_max,
+          IfRecent(engine_->last_save(), deps_.env.clock().Monotonic()) / Millis(1)};
 }
 
 std::vector<std::string> Consensus::PeersWithout(int32_t level) const {
@@ -208,7 +235,11 @@ void Consensus::OnProbeResponse(const std::string& name, const Result<Hello>& he
                            " denies this controller access; both need the same clusterKeyFile and "
                            "innerClientAuthenticationCredentials");
   }
-  if (hello.ok() && peer.conflict.empty()) peer.last_hello = *hello;
+  if (hello.ok() && peer.conflict.empty()) {
+    peer.last_hello = *hello;
+    peer.reported_save = {Millis(std::clamp<int64_t>(hello->save_ms, 0, INT32_MAX)),
+                          deps_.env.clock().Monotonic()};
+  }
   FinishFirstProbeRound();
   BootstrapIfFirst();
   ProcessEngineState();
@@ -346,7 +377,11 @@ std::string Consensus::DescribeProblem() const {
     if (deps_.peers.contains(member.name)) continue;
     StrAppend(unlisted, "; ", member.name, " is a member, but is missing from controllerDLegerPeers");
   }
-  return StrCat("the controllers have no majority", who, unlisted);
+  const auto [slowest, took] = SlowestSave();
+  const std::string slow =
+      took < kSlowSave ? ""
+                       : StrCat("; the disk of ", slowest, " takes ", took / Millis(1), " ms to save a vote");
+  return StrCat("the controllers have no majority", slow, who, unlisted);
 }
 
 proto::GetMetaDataResponseHeader Consensus::Describe() const {

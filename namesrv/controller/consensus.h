@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/env/format_level.h"
@@ -27,9 +28,11 @@ struct Hello {
   int64_t last_index = 0;  // The last index of its Raft log.
   int32_t format_level = kBaseFormatLevel;
   int32_t format_level_max = kBaseFormatLevel;
+  int64_t save_ms = 0;  // How long its last save of the Raft state took, if that was recently.
   ORBITMQ_FIELDS(Hello, ORBITMQ_REQUIRED(group), ORBITMQ_REQUIRED(name), ORBITMQ_REQUIRED(peers),
                  ORBITMQ_REQUIRED(id), ORBITMQ_REQUIRED(founder), ORBITMQ_REQUIRED(last_index),
-                 ORBITMQ_OPTIONAL(format_level), ORBITMQ_OPTIONAL(format_level_max))
+                 ORBITMQ_OPTIONAL(format_level), ORBITMQ_OPTIONAL(format_level_max),
+                 ORBITMQ_OPTIONAL(save_ms))
 };
 
 // Forms and maintains one Raft group from the controllers in controllerDLegerPeers. The controllers probe
@@ -95,6 +98,7 @@ class Consensus final {
     bool probe_in_flight = false;
     bool probed_once = false;
     MonoTime next_probe_at;
+    RaftEngine::Save reported_save;  // Outlasts failed probes, which a slow save causes.
   };
   Status StartEngine(RaftState state);
   void Tick();
@@ -109,6 +113,9 @@ class Consensus final {
   void ReconcileMembers();
   bool ReconcileMember(const std::string& name, const Hello& hello);
   bool HasMajority() const;
+  // The controller with the slowest recent save, and how long that took.
+  std::pair<std::string, Duration> SlowestSave() const;
+  void AdaptToDisks();
   std::string DescribeProblem() const;
 
   Dependencies deps_;
@@ -122,6 +129,7 @@ class Consensus final {
   std::string last_logged_leader_;
   MonoTime healthy_at_;  // When this controller was last healthy.
   LogThrottle problem_throttle_;
+  LogThrottle slow_disk_throttle_;
   Timer tick_;
   Lifetime lifetime_;
 };

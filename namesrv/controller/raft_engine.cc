@@ -30,6 +30,9 @@ using MessageKind = RaftMessage::Kind;
 constexpr unsigned kSnapshotEvery = 32;
 constexpr unsigned kEntriesKept = 16;
 constexpr Duration kSnapshotTimeout = std::chrono::seconds(2);
+// A disk whose syncs take a second needs two for a save. Longer stalls are left to an election.
+constexpr Millis kAllowedSaveMax{2500};
+constexpr Millis kAllowedSaveStep{50};  // Faster saves leave the timeouts alone.
 // The library does not report when it abandons a membership change.
 constexpr Duration kMemberChangeMax = std::chrono::seconds(10);
 
@@ -282,6 +285,20 @@ class LibraryEngine final : public RaftEngine {
     matched_index_.reset();
   }
 
+  void AllowForSaves(Duration slowest) override {
+    const Duration save = std::min<Duration>(slowest, kAllowedSaveMax) / kAllowedSaveStep * kAllowedSaveStep;
+    // A candidate needs a voter's save, and that voter then needs the new leader's.
+    const unsigned timeout = WholeMillis(kElectionTimeout + 2 * save);
+    if (timeout == raft_.election_timeout) return;
+    raft_set_election_timeout(&raft_, timeout);
+    raft_set_install_snapshot_timeout(&raft_, WholeMillis(kSnapshotTimeout + 2 * save));
+    // 0.15 draws the running timeout anew only when the member's role changes.
+    const auto drawn = static_cast<unsigned>(deps_.random.Between(timeout, 2 * timeout));
+    if (raft_.state == RAFT_FOLLOWER) raft_.follower_state.randomized_election_timeout = drawn;
+    if (raft_.state == RAFT_CANDIDATE) raft_.candidate_state.randomized_election_timeout = drawn;
+  }
+  Save last_save() const override { return last_save_; }
+
   bool ready() const override { return leads() && !change_ && applied() == state_.last_index(); }
 
   void Propose(std::string_view command) override {
@@ -350,7 +367,7 @@ class LibraryEngine final : public RaftEngine {
       if (own == nullptr || own->term == append.entries[i].term) continue;
       if (index <= applied() || !ChangesMembersFrom(index)) return false;
       TruncateFrom(index);
-      status_ = SaveRaftState(deps_.env.files(), deps_.directory, state_);
+      SaveState();
       if (status_.ok()) status_ = Status(StatusCode::kCancelled, "a membership change was rolled back");
       return true;
     }
@@ -395,13 +412,21 @@ class LibraryEngine final : public RaftEngine {
     PersistAndSend();
   }
 
+  void SaveState() {
+    const MonoTime began = deps_.env.clock().Monotonic();
+    status_ = SaveRaftState(deps_.env.files(), deps_.directory, state_);
+    last_save_.ended = deps_.env.clock().Monotonic();
+    last_save_.took = last_save_.ended - began;
+    time_saving_ += last_save_.took;
+  }
+
   // Persists changes, then sends messages and runs the library's callbacks, until no work remains.
   void PersistAndSend() {
     while (status_.ok()) {
       TrackLeadership();
       if (raft_.state == RAFT_UNAVAILABLE) RecordError(RAFT_SHUTDOWN);
       if (!status_.ok() || (!dirty_ && deferred_.empty())) return;
-      if (std::exchange(dirty_, false)) status_ = SaveRaftState(deps_.env.files(), deps_.directory, state_);
+      if (std::exchange(dirty_, false)) SaveState();
       if (!status_.ok()) return;
       for (auto& done : std::exchange(deferred_, {})) done(0);
     }
@@ -478,7 +503,7 @@ class LibraryEngine final : public RaftEngine {
       return 0;
     };
     io_.time = [](raft_io* io) {
-      const Duration now = Of(io).deps_.env.clock().Monotonic().time_since_epoch();
+      const Duration now = Of(io).deps_.env.clock().Monotonic().time_since_epoch() - Of(io).time_saving_;
       return static_cast<raft_time>(std::chrono::duration_cast<Millis>(now).count());
     };
     io_.random = [](raft_io* io, int low, int high) {
@@ -562,6 +587,8 @@ class LibraryEngine final : public RaftEngine {
   RaftState state_;
   bool dirty_ = false;  // state_ has changes that are not on disk yet.
   Status status_;
+  Save last_save_;
+  Duration time_saving_{};  // The library's clock stands still during a save.
   // Sends and callbacks deferred until state_ is on disk. Each receives 0 or the library's error code.
   std::deque<UniqueFunction<void(int)>> deferred_;
   // While a leader's request is handled: the index up to which this log is known to match the leader's.

@@ -35,7 +35,8 @@ inline void IgnoreSnapshotLeak(const void* buffers) {
 class RaftEngine {
  public:
   static constexpr Duration kTickEvery = std::chrono::milliseconds(50);
-  // A member starts an election after one to two times this long without contact from its leader.
+  // A member starts an election after one to two times this long without contact from its leader. See
+  // AllowForSaves.
   static constexpr Duration kElectionTimeout = std::chrono::milliseconds(400);
 
   // The replicated state machine. Its methods are called only from within the engine's methods.
@@ -66,6 +67,15 @@ class RaftEngine {
   virtual void Tick() = 0;
   // Ignores messages addressed to another member or group.
   virtual void Receive(RaftMessage message) = 0;
+
+  // A member answers only after it has saved its state, so the timeouts must cover the slowest disk. The time
+  // that this member spends on its own saves never counts.
+  virtual void AllowForSaves(Duration slowest) = 0;
+  struct Save {
+    Duration took{};
+    MonoTime ended{};
+  };
+  virtual Save last_save() const = 0;
 
   // Whether this member leads and no change is in flight. The state machine is then up to date.
   virtual bool ready() const = 0;

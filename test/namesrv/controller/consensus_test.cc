@@ -217,6 +217,28 @@ TEST_P(ConsensusTest, Leader_Killed_IsReplacedWhileAMajorityLives) {
   ExpectAllChangesKept();
 }
 
+TEST_P(ConsensusTest, SlowDisks_StillElect_AndAreNamed_AndForgottenOnceFast) {
+  for (Machine& machine : machines_) machine.host->clock_counts_work = true;
+  Bootstrap(3);
+  for (const int slow_count : {1, 2}) {
+    const int old = Leader();
+    for (int n = 1; n <= slow_count; ++n) disk((old + n) % 3).SlowSyncs(Millis(1000));
+    Kill(old);
+    const int elected = Leader();
+    const auto term = Metadata(elected).term;
+    RunFor(Millis(10'000));
+    EXPECT_TRUE(term && Metadata(elected).term == term);
+    EXPECT_TRUE(log_.Has("is slow, which delays failovers", StrCat("controller=n", (old + 1) % 3)));
+    for (int n = 0; n < 3; ++n) disk(n).SlowSyncs({});
+    Start(old);
+    RunFor(Millis(35'000));
+  }
+  Kill(Leader());
+  const MonoTime killed = scheduler_.now();
+  Leader();
+  EXPECT_LT(scheduler_.now() - killed, Millis(2000));
+}
+
 TEST_P(ConsensusTest, Leader_Partitioned_CommitsNothingAndCatchesUpLater) {
   Bootstrap(3);
   const int old = Leader();
