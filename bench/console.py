@@ -28,7 +28,7 @@ from harness import wire
 from measure import standalone
 from scale import CREATE_GROUPS, call, commit_request, create_topics, run_all
 
-# A page asks for the names first, and then for their figures.
+# A page asks for the names first, and then for their metrics.
 LISTS = (
     "/topics?sort=name&namesOnly=true",
     "/topics?sort=name",

@@ -67,13 +67,13 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/cluster_findings.cc
     admin/diagnose/controller_findings.cc
     admin/diagnose/drain_status.cc
-    admin/diagnose/group_collector.cc
+    admin/diagnose/groups/group_collector.cc
     admin/diagnose/lag_findings.cc
     admin/diagnose/replica_health.cc
-    admin/diagnose/group_diagnosis.cc
+    admin/diagnose/groups/group_diagnosis.cc
     admin/diagnose/group_report.cc
     admin/diagnose/limit_findings.cc
-    admin/diagnose/member_reports.cc
+    admin/diagnose/groups/member_reports.cc
     admin/diagnose/replica_findings.cc
     admin/diagnose/retention_findings.cc
     admin/diagnose/secret_findings.cc

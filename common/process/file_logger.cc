@@ -94,7 +94,7 @@ class RotatedFileSink final : public spdlog::sinks::base_sink<std::mutex> {
   bool open_ = false;
 };
 
-// spdlog's sink holds the stdio lock while it writes. If nobody reads the pipe, exit() would wait for it.
+// spdlog's sink holds the stdio lock while it writes. If the pipe is full, exit() would wait for it.
 class StderrSink final : public spdlog::sinks::base_sink<std::mutex> {
  protected:
   void sink_it_(const spdlog::details::log_msg& message) override {

@@ -43,8 +43,8 @@ def container_bridge_is_advertised_only_without_another_address(sandbox):
 
 @case
 def sigterm_stops_a_broker_whose_log_is_blocked(sandbox):
-    command = [BROKER, "--standalone", "--console=off", "--namesrv-port=0", f"--data-dir={sandbox.workdir}/data",
-               "--set=listenPort=0,grpcServerPort=0"]
+    command = [BROKER, "--standalone", "--console=off", "--namesrv-port=0",
+               f"--data-dir={sandbox.workdir}/data", "--set=listenPort=0,grpcServerPort=0"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as broker:
         try:
             output = b""

@@ -16,6 +16,7 @@ orbitmq_test(NAME client_test
     push/consumer_commit_test.cc
     push/consumer_corruption_test.cc
     push/consumer_partial_failure_test.cc
+    push/consumer_request_test.cc
     push/consumer_suspend_test.cc
     push/consumer_test.cc
     runtime/credentials_test.cc

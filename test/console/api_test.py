@@ -307,21 +307,6 @@ def timer_leads_only_to_its_own_message(plain, _):
     plain.api.get(path, 404, id="another")
 
 
-def jobs_report_outcomes_and_can_be_stopped(plain, _):
-    api = plain.api
-    for outcome in ("resent", "alreadyResent"):
-        job = api.await_job(api.call("POST", "/groups/shipping/dead-letters/resend", 202)["job"])
-        assert job["state"] == "succeeded" and {one["outcome"] for one in job["outcomes"]} == {outcome}, job
-    api.call("POST", "/topics/ids/messages", body="x", dryRun=True)
-    job = api.call("POST", "/replica-groups/a/drain", 202, wait=True)["job"]
-    eventually(lambda: api.call("POST", "/topics/ids/messages", 404, body="x"))
-    api.call("DELETE", f"/jobs/{job}")
-    stopped = api.await_job(job)
-    assert (stopped["state"], stopped["result"].get("safeToStop")) == ("cancelled", False), stopped
-    api.call("DELETE", "/replica-groups/a/drain")
-    api.get("/jobs/99", 404)
-
-
 def hand_over_works_without_controllers(plain, _):
     slave, port = plain.sandbox.broker(
         plain.namesrv, data="slave", settings=["brokerName=a", "brokerId=1", "brokerRole=SLAVE"]
@@ -570,7 +555,6 @@ CASES = (
     *lite_api_cases.CASES,
     *search_api_cases.CASES,
     timer_leads_only_to_its_own_message,
-    jobs_report_outcomes_and_can_be_stopped,
     *diagnosis_api_cases.CASES,
     hand_over_works_without_controllers,
     huge_compressed_body_stays_compressed,

@@ -17,6 +17,21 @@ def all_items(api, path, **parameters):
     return [item for page in all_pages(api, path, **parameters) for item in page]
 
 
+def jobs_report_outcomes_and_can_be_stopped(plain, _):
+    api = plain.api
+    for outcome in ("resent", "alreadyResent"):
+        job = api.await_job(api.call("POST", "/groups/shipping/dead-letters/resend", 202)["job"])
+        assert job["state"] == "succeeded" and {one["outcome"] for one in job["outcomes"]} == {outcome}, job
+    api.call("POST", "/topics/ids/messages", body="x", dryRun=True)
+    job = api.call("POST", "/replica-groups/a/drain", 202, wait=True)["job"]
+    eventually(lambda: api.call("POST", "/topics/ids/messages", 404, body="x"))
+    api.call("DELETE", f"/jobs/{job}")
+    stopped = api.await_job(job)
+    assert (stopped["state"], stopped["result"].get("safeToStop")) == ("cancelled", False), stopped
+    api.call("DELETE", "/replica-groups/a/drain")
+    api.get("/jobs/99", 404)
+
+
 def cursor_survives_the_removal_of_earlier_rows(plain, _):
     api, names = plain.api, [f"paged-{number}" for number in range(6)]
     for name in names:
@@ -154,6 +169,7 @@ def denied_lag_is_unknown_and_a_refresh_is_not_audited_again(_, secured):
 
 
 CASES = (
+    jobs_report_outcomes_and_can_be_stopped,
     cursor_survives_the_removal_of_earlier_rows,
     pending_messages_are_paged_across_replica_groups,
     group_list_agrees_with_the_page_about_a_stuck_call,

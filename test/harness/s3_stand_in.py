@@ -83,14 +83,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if first >= len(content):
             return self.fail(416, "InvalidRange", "The range starts beyond the object.")
         part = content[first : last + 1]
-        return self.reply(206, part, [("Content-Range", f"bytes {first}-{first + len(part) - 1}/{len(content)}")])
+        served = f"bytes {first}-{first + len(part) - 1}/{len(content)}"
+        return self.reply(206, part, [("Content-Range", served)])
 
     def list_objects(self, query):
         entries = "".join(
             f"<Contents><Key>{escape(key)}</Key><Size>{len(content)}</Size></Contents>"
             for key, content in sorted(self.server.objects.copy().items())
             if key.startswith(query.get("prefix", "")) and key > query.get("start-after", ""))
-        self.reply(200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{entries}</ListBucketResult>".encode())
+        page = f"<ListBucketResult><IsTruncated>false</IsTruncated>{entries}</ListBucketResult>"
+        self.reply(200, page.encode())
 
 
 class StandIn(http.server.ThreadingHTTPServer):

@@ -36,9 +36,11 @@ struct SampleRequest {
 };
 
 // A caller needs access to every topic and consumer group named in the header. The exceptions are the
-// template of a new topic and producer groups, which have no permissions of their own.
+// template of a new topic and producer groups, which have no permissions of their own, and a position in a
+// list.
 inline bool IsTopicField(std::string_view field) {
-  return field.ends_with("opic") ? field != "defaultTopic" && field != "liteTopic" : field == "topicList";
+  if (field == "defaultTopic" || field == "liteTopic" || field == "fromTopic") return false;
+  return field.ends_with("opic") || field == "topicList";
 }
 inline bool IsGroupField(std::string_view field) {
   return field.find("roup") != std::string_view::npos && field != "producerGroup";

@@ -110,6 +110,7 @@ class FailoverRun final {
       controller::ControllerOptions options{"sim", peers, name, "/controller"};
       if (scope == FailoverScope::kRepairs) options.new_cluster_brokers = kBrokers;  // Raises the level.
       controllers_.back()->EnableController(options);
+      controllers_.back()->host().clock_counts_work = true;  // The election timeout follows the disks.
       nodes_.push_back(controllers_.back().get());
     }
     std::vector<Endpoint> brokers;
@@ -424,6 +425,25 @@ class FailoverRun final {
     return AwaitHealthy();
   }
 
+  // Checks that controllers whose disks stay slow replace their leader. A random disk fault ends by itself,
+  // which would mask a failure to elect.
+  bool SlowControllersElect() {
+    Node& old = Leader();
+    const Duration sync = time_.Between(200, 1000);
+    for (auto& controller : controllers_) {
+      if (random_.Chance(2, 3)) controller->host().disk.SlowSyncs(sync);
+    }
+    old.Kill(SimEnv::Loss::kProcess);
+    const MonoTime killed = now();
+    const bool elected = world_.scheduler.RunUntil(
+        killed + seconds(60), [&] { return &Leader() != &old && load_->group_polled_at() > killed; });
+    if (!elected) world_.history.findings.Add("liveness", "controllers with slow disks elected no leader");
+    for (auto& controller : controllers_) controller->host().disk.SlowSyncs(Duration(0));
+    old.Start();
+    time_.RunFor(seconds(1));
+    return elected && AwaitHealthy();
+  }
+
   void FinishFeatures() {
     features_->StopProducing();
     admin_->Stop();
@@ -438,6 +458,7 @@ class FailoverRun final {
   bool StopAndVerify() {
     ClearFaults();
     if (!AwaitHealthy() || !WipedControllerRejoins()) return false;
+    if (random_.Chance(1, 3) && !SlowControllersElect()) return false;
     const size_t acked = load_->acked().size();
     if (!world_.scheduler.RunUntil(now() + seconds(5), [&] { return load_->acked().size() > acked; })) {
       world_.history.findings.Add("liveness", "no send was acknowledged after the faults ended");

@@ -144,9 +144,11 @@ TEST_F(ArchiveReadsTest, Read_OneMessage_DownloadsOneBlockIntoMemory) {
   ArchiveLargeMessages(200);
   RunFor(seconds(20));
   const uint64_t disk_bytes = disk().UsedBytes();
+  const auto read_back = Report().downloaded_bytes;
+  EXPECT_GT(read_back, 0);
   EXPECT_EQ(Read({"T", 0}, {100}, {.messages_max = 1}).record_count, 1);
   RunFor(seconds(5));
-  EXPECT_LE(Report().downloaded_bytes, kArchiveBlockBytes);
+  EXPECT_LE(Report().downloaded_bytes - read_back, kArchiveBlockBytes);
   EXPECT_EQ(disk().UsedBytes(), disk_bytes);
 }
 

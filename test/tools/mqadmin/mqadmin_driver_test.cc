@@ -18,7 +18,7 @@
 #include "remoting/rpc/rpc_server.h"
 #include "remoting/transport/real_env.h"
 #include "test/common/temp_directory.h"
-#include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/diagnose/groups/group_diagnosis.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/text/plural.h"

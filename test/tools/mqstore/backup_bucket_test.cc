@@ -27,7 +27,8 @@ class MapObjectStore final : public ObjectStore {
     done(objects_[key].Slice(range.offset, range.bytes));
   }
   void List(ObjectListing listing, Completion<ObjectPage> done) override {
-    const auto next = objects_.upper_bound(listing.after.empty() ? listing.prefix : listing.after);
+    const auto next =
+        listing.after.empty() ? objects_.lower_bound(listing.prefix) : objects_.upper_bound(listing.after);
     if (next == objects_.end() || !next->first.starts_with(listing.prefix)) return done(ObjectPage{});
     done(ObjectPage{{{next->first, std::ssize(next->second)}}, true});
   }

@@ -175,7 +175,7 @@ std::vector<std::string> DrainWarnings(const DrainPlan& plan) {
         plan.archive.directory, " yourself"));
   }
   // A front end may show only the first few.
-  std::ranges::rotate(warnings, warnings.begin() + per_topic);
+  std::rotate(warnings.begin(), warnings.begin() + per_topic, warnings.end());
   return warnings;
 }
 

@@ -7,7 +7,7 @@
 
 #include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
-#include "tools/admin/diagnose/group_collector.h"
+#include "tools/admin/diagnose/groups/group_collector.h"
 #include "tools/admin/diagnose/timer_findings.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/messages/message_lookup.h"

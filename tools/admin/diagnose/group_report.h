@@ -9,7 +9,7 @@
 
 #include "tools/admin/client/cluster.h"
 #include "tools/admin/diagnose/cluster_findings.h"
-#include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/diagnose/groups/group_diagnosis.h"
 #include "tools/json/json_value.h"
 
 namespace orbitmq::tools {

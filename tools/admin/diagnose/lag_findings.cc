@@ -12,7 +12,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/restart/filter_survey.h"
-#include "tools/admin/diagnose/group_collector.h"
+#include "tools/admin/diagnose/groups/group_collector.h"
 #include "tools/admin/text/plural.h"
 
 namespace orbitmq::tools {

@@ -8,17 +8,30 @@ import {get, pageSignal, query, updateQuery, visit} from './router.js';
 import {table} from './tables.js';
 import {card, empty, errorNotice, loading, muted, warningList} from './widgets.js';
 
+/**
+ * @typedef {string | null | undefined} Cursor
+ * @typedef {Record<string, unknown>} Row
+ * @typedef {{items: Row[], cursor: Cursor, warnings?: string[]}} Page
+ * @typedef {Page & {total: number, offset: number, previous: Cursor, namesOnly?: boolean}} CountedPage
+ * @typedef {Page & {scanned: number, remaining?: number}} ScannedPage
+ * @typedef {[text: string, cursor: Cursor, enabled: boolean]} Link
+ * @typedef {(cursor: Cursor) => void} GoTo
+ */
+
 const PAGE_SIZE = 50;
 // A search that is left alone must not read a whole topic.
 const SCAN_MAX = 1000000;
 
-/** A list without rows is not known to be empty if a server could not be asked. */
+/**
+ * A list without rows is not known to be empty if a server could not be asked.
+ * @type {(page: Page, whenEmpty: Node) => Node}
+ */
 const emptyUnlessWarned = ({warnings = []}, whenEmpty) =>
   warnings.length > 0 ? empty('Nothing to show', 'The list may be incomplete; see above.') : whenEmpty;
 
-/** `links` are [text, cursor, enabled]. */
+/** @type {(text: string, links: Link[], goTo: GoTo) => Node} */
 function pager(text, links, goTo) {
-  const button = ([label, cursor, enabled]) =>
+  const button = (/** @type {Link} */ [label, cursor, enabled]) =>
     h('button.small', {disabled: !enabled, onclick: () => goTo(cursor ?? undefined)}, label);
   return h(
     'div.pager',
@@ -28,8 +41,10 @@ function pager(text, links, goTo) {
   );
 }
 
+/** @type {(page: CountedPage, goTo: GoTo) => Node | false} */
 function numberedPager({items, total, offset, cursor, previous}, goTo) {
   const [first, last] = [Math.min(offset + 1, total), offset + items.length].map(format.count);
+  /** @type {Link[]} */
   const links = [
     ['Previous', previous, offset > 0],
     ['Next', cursor, cursor !== null],
@@ -40,9 +55,13 @@ function numberedPager({items, total, offset, cursor, previous}, goTo) {
 /**
  * A list that the brokers page, and that refreshes itself. render(items) draws a page that has some. The
  * cursor is in the URL. Brokers cannot list backwards, so Previous returns to the pages that were shown.
+ * @param {(cursor: Cursor) => Promise<CountedPage>} load
+ * @param {(items: Row[]) => Node} render
+ * @param {Node} whenEmpty
  */
 export function cursorList(load, render, whenEmpty) {
   const earlier = (visit().cursors ??= []);
+  /** @type {GoTo} */
   const goTo = (cursor) => {
     if (cursor === earlier.at(-1) || cursor === undefined) earlier.pop();
     else earlier.push(query().cursor);
@@ -51,10 +70,11 @@ export function cursorList(load, render, whenEmpty) {
   };
   const region = live(
     () => load(query().cursor),
-    (page) => {
+    (/** @type {CountedPage} */ page) => {
       const {items, cursor, total} = page;
       const later = Boolean(query().cursor);
       const more = total > items.length ? `, ${format.count(total - items.length)} more` : '';
+      /** @type {Link[]} */
       const links = [
         [later && earlier.length === 0 ? 'First page' : 'Previous', earlier.at(-1), later],
         ['Next', cursor, cursor !== null],
@@ -73,6 +93,9 @@ export function cursorList(load, render, whenEmpty) {
  * besides the search box, and `defaults` are parameters that the URL can override. linkTo(name) serves users
  * who may open an item but not list them. Each row gets `loadedWith`, the parameters of its request. With
  * `namesFirst`, the first column appears without waiting for the others.
+ * @param {{label: string, path: string, columns: object[], key: (row: Row) => unknown, whenEmpty: Node,
+ *   filters?: {name: string}[], defaults?: Record<string, string>, intervalMs?: number,
+ *   linkTo?: (name: string) => Node, namesFirst?: boolean}} options
  */
 export function pagedList({
   label,
@@ -87,6 +110,7 @@ export function pagedList({
   namesFirst,
 }) {
   const direct = h('div.notices.padded');
+  /** @type {(page: CountedPage | undefined, error?: {status?: number}) => void} */
   const onDraw = (_, error) =>
     patch(
       direct,
@@ -95,32 +119,35 @@ export function pagedList({
         (state().q ? ['Open ', linkTo(state().q)] : 'You can still open one by typing its name above.'),
     );
   const names = ['q', 'sort', 'order', 'cursor', ...filters.map(({name}) => name)];
+  /** @returns {Record<string, string>} */
   const state = () => ({
     order: 'asc',
     ...defaults,
     ...Object.fromEntries(Object.entries(query()).filter(([name]) => names.includes(name))),
   });
-  const change = (changes) => {
+  const change = (/** @type {Record<string, unknown>} */ changes) => {
     updateQuery({cursor: undefined, ...changes});
     complete = false;
     region.refresh();
   };
   let complete = false;
-  const load = async (showMeanwhile) => {
+  const load = async (/** @type {(page: CountedPage) => void} */ showMeanwhile) => {
     const loadedWith = state();
     const parameters = {...loadedWith, limit: PAGE_SIZE};
     if (namesFirst && !complete && loadedWith.sort === 'name')
       showMeanwhile({...(await get(path, {...parameters, namesOnly: true})), namesOnly: true});
+    /** @type {CountedPage} */
     const result = await get(path, parameters);
     complete = true;
     return {...result, items: result.items.map((item) => ({...item, loadedWith}))};
   };
+  /** @type {(column: object, index: number) => object} */
   const pending = (one, index) => (index === 0 ? one : {...one, cell: () => muted('…')});
-  const none = ({total}) =>
+  const none = (/** @type {CountedPage} */ {total}) =>
     total > 0 ? empty('No later ones') : state().q ? empty('Nothing matches', 'Try another search.') : whenEmpty;
   const region = live(
     load,
-    (page) => [
+    (/** @type {CountedPage} */ page) => [
       table(label, page.namesOnly ? columns.map(pending) : columns, page.items, {
         key,
         sorting: {...state(), change},
@@ -131,9 +158,10 @@ export function pagedList({
     {intervalMs, onDraw},
   );
 
+  /** @type {number | undefined} */
   let typing;
   const signal = pageSignal();
-  const oninput = ({target}) => {
+  const oninput = (/** @type {{target: HTMLInputElement}} */ {target}) => {
     clearTimeout(typing);
     const value = target.type === 'checkbox' ? target.checked : target.value.trim();
     typing = setTimeout(() => signal.aborted || change({[target.name]: value || undefined}), 150);
@@ -155,11 +183,21 @@ export function pagedList({
  * end. render(items) draws all items so far. While a filter matches nothing, it keeps searching until the
  * user stops it or SCAN_MAX items are scanned. A page can say how many are `remaining`. The
  * element has the method restart(), which loads the first page again. Back restores what was loaded.
+ * @param {(cursor: Cursor) => Promise<Page & {scanned?: number}>} load
+ * @param {(items: Row[], last?: ScannedPage) => Node} render
+ * @param {Node} whenEmpty
  */
 export function growingList(load, render, whenEmpty) {
   const element = h('div.live', {'aria-busy': 'true'}, loading());
   const signal = pageSignal();
-  let items, last, error, run;
+  /** @type {Row[]} */
+  let items = [];
+  /** @type {ScannedPage | undefined} */
+  let last;
+  /** @type {unknown} */
+  let error;
+  /** @type {object | null} */
+  let run = null;
 
   const more = async () => {
     const own = (run = {});
@@ -170,8 +208,10 @@ export function growingList(load, render, whenEmpty) {
       if (last) element.redraw();
       const page = await load(last?.cursor).catch((reason) => ({reason}));
       if (run !== own || signal.aborted) return;
-      error = page.reason;
-      if (error) break;
+      if ('reason' in page) {
+        error = page.reason;
+        break;
+      }
       last = {...page, scanned: (last?.scanned ?? 0) + (page.scanned ?? 0)};
       items.push(...page.items);
       visit().list = {items, last};
@@ -189,26 +229,24 @@ export function growingList(load, render, whenEmpty) {
     element.redraw();
   };
   const buttonText = () => (run ? 'Stop searching' : items.length > 0 ? 'Load more' : 'Keep searching');
-  const status = () =>
+  const status = (/** @type {ScannedPage} */ {scanned, remaining = 0, cursor}) =>
     h(
       'div.pager',
       {},
       muted(
         `${format.count(items.length)} shown`,
-        last.scanned > items.length && ` of ${format.count(last.scanned)} scanned`,
-        last.scanned > items.length && last.remaining > 0 && `, ${format.count(last.remaining)} to go`,
+        scanned > items.length && ` of ${format.count(scanned)} scanned`,
+        scanned > items.length && remaining > 0 && `, ${format.count(remaining)} to go`,
       ),
-      run &&
-        last.remaining > 0 &&
-        h('progress', {max: last.scanned + last.remaining, value: last.scanned, 'aria-label': 'Scanned'}),
-      last.cursor !== null && h('button.small', {onclick: run ? stop : more}, buttonText()),
+      run && remaining > 0 && h('progress', {max: scanned + remaining, value: scanned, 'aria-label': 'Scanned'}),
+      cursor !== null && h('button.small', {onclick: run ? stop : more}, buttonText()),
     );
   element.redraw = () =>
     patch(
       element,
       h('div.notices', {}, error ? errorNotice(error) : warningList(last?.warnings)),
       h('div', {}, items.length > 0 ? render(items, last) : last?.cursor === null && emptyUnlessWarned(last, whenEmpty)),
-      last && (items.length > 0 || last.cursor !== null || last.scanned > 0) && status(),
+      last && (items.length > 0 || last.cursor !== null || last.scanned > 0) && status(last),
     );
   element.restart = () => {
     [items, last] = [[], undefined];

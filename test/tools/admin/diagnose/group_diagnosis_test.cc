@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "tools/admin/diagnose/group_diagnosis.h"
-#include "tools/admin/diagnose/member_reports.h"
+#include "tools/admin/diagnose/groups/group_diagnosis.h"
+#include "tools/admin/diagnose/groups/member_reports.h"
 #include "tools/admin/text/running_info_text.h"
 
 namespace orbitmq::tools {

@@ -9,6 +9,18 @@ import {get} from '../router.js';
 import {actionColumn, column, minor, numberColumn, table} from '../tables.js';
 import {badge, card, empty, since, toast} from '../widgets.js';
 
+/**
+ * @typedef {object} Job
+ * @property {number} job
+ * @property {string} path
+ * @property {string} [description]
+ * @property {keyof typeof STATES} state
+ * @property {string} progress
+ * @property {number} done
+ * @property {number} total
+ * @property {{error?: string, safeToStop?: boolean}} [result] Absent while the job runs.
+ */
+
 const STATES = {
   running: ['info', 'Running'],
   succeeded: ['good', 'Finished'],
@@ -16,26 +28,29 @@ const STATES = {
   failed: ['bad', 'Failed'],
 };
 
+/** @param {Job} job */
 function detailOf({state, progress, done, total, result}) {
   if (result?.error) return result.error;
   if (total > 0) return `${format.count(done)} of ${format.count(total)}`;
   if (state === 'running') return progress;
-  if (result.safeToStop === undefined) return null;
+  if (result?.safeToStop === undefined) return null;
   return `the replica group is ${result.safeToStop ? '' : 'not yet '}safe to stop, and its writes stay off`;
 }
 
+/** @param {Job} job */
 function stateOf({state, result}) {
-  return state === 'succeeded' && result.safeToStop === false ? ['warning', 'Not drained'] : STATES[state];
+  return state === 'succeeded' && result?.safeToStop === false ? ['warning', 'Not drained'] : STATES[state];
 }
 
 export function jobsPage() {
+  /** @param {Job} job */
   const stopButton = ({job, state}) => {
-    const onclick = () =>
-      request('DELETE', `/jobs/${job}`).then(jobs.refresh, (error) => toast(error.message, 'bad'));
+    const onError = (/** @type {Error} */ error) => toast(error.message, 'bad');
+    const onclick = () => request('DELETE', `/jobs/${job}`).then(jobs.refresh, onError);
     return state === 'running' && h('button.small', {onclick, 'aria-label': `Stop job ${job}`}, 'Stop');
   };
   const columns = [
-    column('Job', (job) => {
+    column('Job', (/** @type {Job} */ job) => {
       const detail = detailOf(job);
       const kind = job.path.endsWith('/drain') ? 'Drain' : 'Resend';
       return [
@@ -44,14 +59,15 @@ export function jobsPage() {
         detail && h('small', {}, format.sentence(detail)),
       ];
     }),
-    column('State', (job) => badge(...stateOf(job))),
+    column('State', (/** @type {Job} */ job) => badge(...stateOf(job))),
     minor(numberColumn('Started', 'startedMs', since)),
     actionColumn(stopButton),
   ];
   const whenEmpty = empty('No jobs', 'Your drains and resends appear here.');
+  const key = (/** @type {Job} */ {job}) => job;
   const jobs = live(
     () => get('/jobs'),
-    ({items}) => table('Jobs', columns, items, {key: ({job}) => job, whenEmpty}),
+    (/** @type {{items: Job[]}} */ {items}) => table('Jobs', columns, items, {key, whenEmpty}),
     {intervalMs: 1000},
   );
   return page({title: 'Jobs', description: 'Stopping a job does not undo what it has done.'}, card(null, jobs));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/admin/diagnose/member_reports.h"
+#include "tools/admin/diagnose/groups/member_reports.h"
 
 #include <algorithm>
 #include <map>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/admin/diagnose/group_collector.h"
+#include "tools/admin/diagnose/groups/group_collector.h"
 
 #include <algorithm>
 #include <map>
@@ -11,7 +11,7 @@
 #include "remoting/protocol/bodies/groups/filter_hold.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/stubs/console_stub.h"
-#include "tools/admin/diagnose/member_reports.h"
+#include "tools/admin/diagnose/groups/member_reports.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/query/messages/pending_timers.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/diagnose/groups/group_diagnosis.h"
 
 #include <algorithm>
 #include <optional>

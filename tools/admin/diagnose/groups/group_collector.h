@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tools/admin/client/cluster.h"
-#include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/diagnose/groups/group_diagnosis.h"
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/query/topics/inventory.h"
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "tools/admin/diagnose/group_diagnosis.h"
+#include "tools/admin/diagnose/groups/group_diagnosis.h"
 #include "tools/admin/query/groups/group_view.h"
 
 namespace orbitmq::tools {
