@@ -66,7 +66,7 @@ class ClusterAccess final {
 
   proto::TableCopies DescribeCopies() const;
   void ServeCopies(ServerRequest request) const;
-  // Blocks. Without a cluster key, nobody can be verified as a super user, so the log is not served.
+  // Blocks. Without a cluster key, no caller is verified as a super user, so the log is not served.
   void ServeAudit(ServerRequest request) const;
 
  private:

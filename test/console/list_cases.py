@@ -122,7 +122,7 @@ def send_shows_the_id_and_properties_keep_their_blanks(site):
     assert browser.run("return document.querySelector('dd > .verbatim').innerText") == value
 
 
-def names_appear_before_the_figures(site):
+def names_appear_before_the_metrics(site):
     browser = site.browser
     browser.open("/search")
     browser.run("""
@@ -191,7 +191,7 @@ CASES = (
     live_tail_shows_the_newest_of_a_burst,
     messages_are_listed_backwards_and_back_returns_to_the_place,
     send_shows_the_id_and_properties_keep_their_blanks,
-    names_appear_before_the_figures,
+    names_appear_before_the_metrics,
     stuck_call_is_shown_in_the_list_and_on_the_page,
     row_actions_are_within_reach_on_a_phone,
     topic_names_the_quota_that_rejects_its_sends,

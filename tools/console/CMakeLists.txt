@@ -5,6 +5,7 @@ set(_web_files
   logo.svg
   style.css
   widgets.css
+  overlays.css
   theme.js
   api.js
   app.js

@@ -81,7 +81,7 @@ struct Route {
   std::vector<Parameter> parameters{};
   // The name of the feature, if Apache's brokers lack it.
   std::string_view extension{};
-  bool exclusive = false;  // For a job: no second one with its path may run, whoever starts it.
+  bool exclusive = false;  // For a job: no second one with its path may run, even for another user.
 };
 
 std::vector<Route> AccessRoutes();

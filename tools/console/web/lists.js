@@ -74,13 +74,14 @@ export function cursorList(load, render, whenEmpty) {
       const {items, cursor, total} = page;
       const later = Boolean(query().cursor);
       const more = total > items.length ? `, ${format.count(total - items.length)} more` : '';
+      const none = later ? empty('No later ones') : whenEmpty;
       /** @type {Link[]} */
       const links = [
         [later && earlier.length === 0 ? 'First page' : 'Previous', earlier.at(-1), later],
         ['Next', cursor, cursor !== null],
       ];
       return [
-        items.length > 0 ? render(items) : emptyUnlessWarned(page, later ? empty('No later ones') : whenEmpty),
+        items.length > 0 ? render(items) : emptyUnlessWarned(page, none),
         (items.length > 0 || later) && pager(`${format.count(items.length)} shown${more}`, links, goTo),
       ];
     },
@@ -143,8 +144,10 @@ export function pagedList({
   };
   /** @type {(column: object, index: number) => object} */
   const pending = (one, index) => (index === 0 ? one : {...one, cell: () => muted('…')});
-  const none = (/** @type {CountedPage} */ {total}) =>
-    total > 0 ? empty('No later ones') : state().q ? empty('Nothing matches', 'Try another search.') : whenEmpty;
+  const none = (/** @type {CountedPage} */ {total}) => {
+    if (total > 0) return empty('No later ones');
+    return state().q ? empty('Nothing matches', 'Try another search.') : whenEmpty;
+  };
   const region = live(
     load,
     (/** @type {CountedPage} */ page) => [
@@ -238,14 +241,17 @@ export function growingList(load, render, whenEmpty) {
         scanned > items.length && ` of ${format.count(scanned)} scanned`,
         scanned > items.length && remaining > 0 && `, ${format.count(remaining)} to go`,
       ),
-      run && remaining > 0 && h('progress', {max: scanned + remaining, value: scanned, 'aria-label': 'Scanned'}),
+      run &&
+        remaining > 0 &&
+        h('progress', {max: scanned + remaining, value: scanned, 'aria-label': 'Scanned'}),
       cursor !== null && h('button.small', {onclick: run ? stop : more}, buttonText()),
     );
+  const none = () => last?.cursor === null && emptyUnlessWarned(last, whenEmpty);
   element.redraw = () =>
     patch(
       element,
       h('div.notices', {}, error ? errorNotice(error) : warningList(last?.warnings)),
-      h('div', {}, items.length > 0 ? render(items, last) : last?.cursor === null && emptyUnlessWarned(last, whenEmpty)),
+      h('div', {}, items.length > 0 ? render(items, last) : none()),
       last && (items.length > 0 || last.cursor !== null || last.scanned > 0) && status(last),
     );
   element.restart = () => {

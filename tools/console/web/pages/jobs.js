@@ -70,5 +70,6 @@ export function jobsPage() {
     (/** @type {{items: Job[]}} */ {items}) => table('Jobs', columns, items, {key, whenEmpty}),
     {intervalMs: 1000},
   );
-  return page({title: 'Jobs', description: 'Stopping a job does not undo what it has done.'}, card(null, jobs));
+  const description = 'Stopping a job does not undo what it has done.';
+  return page({title: 'Jobs', description}, card(null, jobs));
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The list of all quotas, and the card with the quota of a topic or a group.
+// The list of all quotas, and the card with the quota of a topic or group.
 import {url} from '../api.js';
 import {changeButton, rowButton} from '../change.js';
 import {h} from '../dom.js';
@@ -64,7 +64,7 @@ export function quotasPage() {
       path: '/quotas',
       key: ({kind, name, limit, broker}) => `${kind} ${name} ${limit} ${broker}`,
       defaults: {sort: 'name'},
-      whenEmpty: empty('No quotas', 'Set one on the page of a topic or a group, or with mqadmin updateQuota.'),
+      whenEmpty: empty('No quotas', 'Set one on the page of a topic or group, or with mqadmin updateQuota.'),
       columns: [
         column('Applies to', subject, {sort: 'name'}),
         minor(column('Broker', ({broker}) => muted(broker))),
