@@ -55,6 +55,7 @@ class LibraryEngine final : public RaftEngine {
 
   void Tick() override {
     if (!status_.ok()) return;
+    ReturnToPreVoteIfTimedOut();
     tick_(&io_);
     PersistAndSend();
     if (change_ && deps_.env.clock().Monotonic() > change_->until && status_.ok()) {
@@ -133,6 +134,14 @@ class LibraryEngine final : public RaftEngine {
   void RecordError(int error) {
     if (error == 0 || !status_.ok()) return;
     status_ = Status(StatusCode::kInternal, StrCat("Raft: ", raft_strerror(error), " ", raft_errmsg(&raft_)));
+  }
+
+  // The library repeats a failed election without a pre-vote. A candidate whose log is too short would keep
+  // raising the term, and on slow disks spoil every election of the member that can win.
+  void ReturnToPreVoteIfTimedOut() {
+    if (raft_.state != RAFT_CANDIDATE) return;
+    const raft_time waited = io_.time(&io_) - raft_.election_timer_start;
+    if (waited >= raft_.candidate_state.randomized_election_timeout) raft_.candidate_state.in_pre_vote = true;
   }
 
   void Bootstrap() {

@@ -239,6 +239,21 @@ TEST_P(ConsensusTest, SlowDisks_StillElect_AndAreNamed_AndForgottenOnceFast) {
   EXPECT_LT(scheduler_.now() - killed, Millis(2000));
 }
 
+TEST_P(ConsensusTest, Candidate_GetsNoVotes_StopsRaisingTheTerm) {
+  Bootstrap(3);
+  const int old = Leader();
+  const int first = (old + 1) % 3;
+  const int second = (old + 2) % 3;
+  const uint64_t term = Stored(old).term;
+  Kill(old);
+  ASSERT_TRUE(scheduler_.RunUntil(scheduler_.now() + Millis(5000),
+                                  [&] { return Stored(first).term > term || Stored(second).term > term; }));
+  const int candidate = Stored(first).term > term ? first : second;
+  Kill(first + second - candidate);
+  RunFor(Millis(10'000));
+  EXPECT_LE(Stored(candidate).term, term + 2);
+}
+
 TEST_P(ConsensusTest, Leader_Partitioned_CommitsNothingAndCatchesUpLater) {
   Bootstrap(3);
   const int old = Leader();
