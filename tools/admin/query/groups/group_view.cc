@@ -148,12 +148,14 @@ Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStat
   if (!view.ok()) return view.status();
   auto names = NamesOf(cluster, query);
   if (!names.ok()) return names.status();
+  const auto serving = *names;
   for (const auto& [name, members] : view->cluster_addr_table) {
     if (query.whole_cluster && std::ranges::find_first_of(members, *names) != members.end())
       names->insert(members.begin(), members.end());
   }
   ShownConsumeStats shown;
   std::vector<Endpoint> brokers;
+  std::set<Endpoint> bystanders;  // Not known to serve the group, so their errors do not fail the query.
   for (const auto& [name, broker] : view->broker_addr_table) {
     const auto address = SelectAddress(broker);
     if (!address || (!names->empty() && !names->contains(name))) continue;
@@ -163,6 +165,7 @@ Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStat
                                                  " instead, which may be missing the newest messages"));
     }
     brokers.push_back(*address);
+    if (!serving.empty() && !serving.contains(name)) bystanders.insert(*address);
   }
   for (const std::string& lost : LostBrokers(*view)) {
     cluster.observer().ReportIncomplete(StrCat("broker ", lost, " is down: the lag there is unknown"));
@@ -175,9 +178,15 @@ Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStat
       AddStats(*responses[i], shown.stats);
       continue;
     }
-    if (!AdminConnection::Unreachable(responses[i].status())) return responses[i].status();
-    if (first_unreachable.ok()) first_unreachable = responses[i].status();
-    cluster.observer().ReportServerFailure(responses[i].status());
+    const Status& error = responses[i].status();
+    if (AdminConnection::Unreachable(error)) {
+      if (first_unreachable.ok()) first_unreachable = error;
+      cluster.observer().ReportServerFailure(error);
+    } else if (bystanders.contains(brokers[i])) {
+      cluster.observer().ReportIncomplete(StrCat("the lag on one broker is unknown: ", error.text()));
+    } else {
+      return error;
+    }
     shown.unknown.push_back(brokers[i].ToString());
   }
   AddUncommitted(cluster, query, brokers, shown.stats);
