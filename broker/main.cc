@@ -29,6 +29,7 @@
 #include "common/process/cpu_quota.h"
 #include "common/process/file_logger.h"
 #include "common/process/flags.h"
+#include "common/process/mapping_faults.h"
 #include "common/process/running_server.h"
 #include "common/process/serving.h"
 #include "common/process/signals.h"
@@ -496,6 +497,7 @@ int Run() {
         "(or namesrvAddr), or start one in this process with --standalone");
   }
   process::BlockSignals();
+  process::ReportMappingFaults("mqbroker");
   // Broker::Start checks this too, but only after an embedded NameServer has opened its files.
   const Status supported = store::CheckFormatLevel(*files, config->options.store_path_root_dir);
   if (!supported.ok()) return Fail(supported);

@@ -26,6 +26,7 @@ ORBITMQ_EXTENDED_TOOLS=(
   "dpkg-shlibdeps dpkg-dev" "systemd-analyze systemd" "zsh zsh" "fish fish" "debootstrap debootstrap"
   "pip3 python3-pip" "buildah buildah" "chromium chromium" "chromedriver chromium-driver"
   "shellcheck shellcheck" "clang-format-14 clang-format-14" "mkfs.ext4 e2fsprogs"
+  "mkfs.xfs xfsprogs" "mkfs.btrfs btrfs-progs"
 )
 # What cmake/toolchain.sh needs for its downloads.
 ORBITMQ_DOWNLOAD_PACKAGES=("pip3 python3-pip" ca-certificates)

@@ -28,6 +28,7 @@ orbitmq_module(NAME store
     index/index_file.cc
     index/index_keys.cc
     index/key_index.cc
+    index/slot_table.cc
     lifecycle/checkpoint.cc
     lifecycle/checkpointer.cc
     lifecycle/expiry_clock.cc

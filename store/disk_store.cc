@@ -14,6 +14,11 @@ namespace orbitmq::store {
 namespace {
 
 constexpr int64_t kSegmentBytesMin = 4096;
+// XFS needs about 300 KiB of free space even to create an empty file, as a startup must. The lock file
+// therefore holds this much beyond its end, which the next startup releases.
+constexpr uint64_t kStartupReserveBytes = uint64_t{1} << 20;
+// With less free space, a startup leaves the reserve to the files that the broker has yet to create.
+constexpr uint64_t kStartupReserveFreeBytesMin = 16 * kStartupReserveBytes;
 
 Status CheckOptions(const StoreOptions& options) {
   const auto reject = [](std::string_view what, int64_t value, int64_t minimum) {
@@ -45,6 +50,17 @@ Status WriteSmallFile(FileSystem& files, const std::string& path, std::string_vi
     if (Status emptied = (*file)->Truncate(0); !emptied.ok()) return emptied;
   }
   return (*file)->Sync();
+}
+
+Status HoldStartupReserve(FileSystem& files, const std::string& root) {
+  const auto lock = files.Open(PathOf(root, StoreFile::kLock), OpenMode::kReadWrite);
+  return lock.ok() ? (*lock)->Allocate(kStartupReserveBytes) : lock.status();
+}
+
+Status ReleaseStartupReserve(FileSystem& files, const std::string& root) {
+  const auto lock = files.Open(PathOf(root, StoreFile::kLock), OpenMode::kReadWrite);
+  const Result<uint64_t> size = lock.ok() ? (*lock)->Size() : lock.status();
+  return size.ok() ? (*lock)->Truncate(*size) : size.status();
 }
 
 // The log cannot tell where a queue ends that has no record in it. A new replica lacks such a queue, and a
@@ -122,7 +138,8 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
       repair_history_(env, *executors_.disk, options_.root),
       commit_log_(env.files(), env.log(), options_),
       queues_(env.files(), env.log(), commit_log_, options_),
-      index_(env.files(), env.clock(), env.log(), options_),
+      index_(env.files(), env.clock(), env.log(), options_,
+             [this](const std::string& path) { repairer_.OnIndexUnreadable(path); }),
       topics_({env, options_, commit_log_, queues_, dispatcher_, checkpointer_,
                [this](const std::string& topic, LogOffset floor) { topic_expiry_.Hide(topic, floor); }}),
       catalogs_({commit_log_, queues_, [this](std::string_view topic) { return topics_.EmptiedAt(topic); },
@@ -151,8 +168,9 @@ DiskStore::DiskStore(Env& env, StoreOptions options, RetentionRules retention_ru
                     checkpointer_, crc_ranges_, retention_, write_state_, options_}),
       checkpointer_({env.files(), env.clock(), env.log(), *executors_.dispatch, *executors_.disk, commit_log_,
                      queues_, index_, dispatcher_, write_path_.flusher(), write_state_, options_}),
-      repairer_({env, *executors_.disk, *executors_.dispatch, commit_log_, queues_, dispatcher_, reader_,
-                 repair_history_, write_state_, options_, [this] { return replication_.generation(); },
+      repairer_({env, *executors_.disk, *executors_.dispatch, commit_log_, queues_, index_, dispatcher_,
+                 reader_, repair_history_, write_state_, options_,
+                 [this] { return replication_.generation(); },
                  [this](std::string_view topic) { return topics_.EmptiedAt(topic); }}),
       close_task_(*executors_.disk, [this] { return CloseStep(); }) {}
 
@@ -220,6 +238,7 @@ Status DiskStore::BeginSession(CrcRanges ranges) {
 
 Status DiskStore::Start() {
   if (Status s = AcquireLock(); !s.ok()) return s;
+  (void)ReleaseStartupReserve(env_.files(), options_.root);  // The step that needs it reports the error.
   if (env_.files().Exists(PathOf(options_.root, StoreFile::kRestoreIncomplete))) {
     return {StatusCode::kFailedPrecondition,
             "a restore into this directory was interrupted; run mqstore restore again"};
@@ -249,6 +268,9 @@ Status DiskStore::Start() {
   for (const auto& queue : queues_.All()) queue->MarkOpened();
   if (Status s = BeginSession(std::move(outcome->crc_ranges)); !s.ok()) return s;
   if (Status s = write_path_.flusher().mark().Set(recovery_.log_end); !s.ok()) return s;
+  if (const auto space = env_.files().Space(options_.root);
+      space.ok() && space->free_bytes >= kStartupReserveFreeBytesMin)
+    (void)HoldStartupReserve(env_.files(), options_.root);
   reader_.StartFrom(crc_ranges_);
   checkpointer_.StartFrom(outcome->apache_checkpoint, recovery_.scan_begin);
   if (!outcome->disk_full.ok()) {
@@ -490,6 +512,9 @@ Status DiskStore::MarkCleanShutdown() {
     crc_ranges_.Close(commit_log_.appended(), dispatcher_.last().log_offset);
     if (Status s = crc_ranges_.Save(env_.files(), options_.root); !s.ok()) return s;
   }
+  // Without the reserve, the next startup might be unable to create the file again.
+  if (Status s = HoldStartupReserve(env_.files(), options_.root); s.code() == StatusCode::kResourceExhausted)
+    return s;
   if (Status s = env_.files().Remove(PathOf(options_.root, StoreFile::kAbort)); !s.ok()) return s;
   return env_.files().SyncDirectory(options_.root);
 }

@@ -14,6 +14,7 @@ namespace {
 
 // How often a role change checks whether all accepted records have been written.
 constexpr Duration kIdlePollInterval = std::chrono::milliseconds(5);
+constexpr int64_t kWalkWindowBytes = int64_t{64} << 10;
 
 }  // namespace
 
@@ -92,20 +93,27 @@ Result<LogOffset> Replication::FindRecordBeforeEnd(int64_t distance) {
   const auto segment = log.Find(wanted);
   if (segment == nullptr) return log.min();
   const LogOffset limit = std::min(segment->end(), end);
-  auto bytes = segment->Pin(segment->begin(), static_cast<size_t>(limit - segment->begin()));
-  if (!bytes.ok()) return bytes.status();
-  const auto bytes_at = [&](LogOffset at) {
-    return bytes->view().substr(static_cast<size_t>(at - segment->begin()));
-  };
+  // Reads instead of mapping, because a bad sector anywhere in the segment would raise a signal.
+  std::string window;
+  LogOffset window_begin = segment->begin();
   LogOffset last = segment->begin();
+  int64_t last_bytes = 0;
   for (LogOffset at = last; at <= wanted;) {
-    const auto peek = PeekRecord(bytes_at(at));
+    if (at + static_cast<int64_t>(kRecordPeekBytes) > window_begin + std::ssize(window)) {
+      window_begin = at;
+      window.resize(static_cast<size_t>(std::min(kWalkWindowBytes, limit - at)));
+      if (Status s = segment->Read(at, window); !s.ok()) return s;
+    }
+    const auto peek = PeekRecord(std::string_view(window).substr(static_cast<size_t>(at - window_begin)));
     if (!peek.ok() || peek->total_bytes <= 0 || !(peek->IsMessage() || peek->IsFiller())) break;
     if (peek->IsFiller()) return at;
-    last = std::exchange(at, at + peek->total_bytes);
+    last_bytes = peek->total_bytes;
+    last = std::exchange(at, at + last_bytes);
   }
+  window.resize(static_cast<size_t>(std::min(last_bytes, limit - last)));
+  if (Status s = segment->Read(last, window); !s.ok()) return s;
   // An earlier record is just as usable as a corrupt one, which would differ from the leader's.
-  const auto record = DecodeMessage(bytes_at(last), BodyCheck::kTrust);
+  const auto record = DecodeMessage(window, BodyCheck::kTrust);
   return record.ok() && record->log_offset == last ? last : FindRecordBeforeEnd(end - last + 1);
 }
 

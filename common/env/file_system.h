@@ -14,21 +14,21 @@
 
 namespace orbitmq {
 
-// A shared mapping of the first `size` bytes of a file, coherent with File::WriteAt. The destructor unmaps
-// it. The file must not be truncated below `size` while it is mapped.
+// A read-only mapping of the first `size` bytes of a file, coherent with File::WriteAt. The destructor
+// unmaps it. The file must not be truncated below `size` while it is mapped. A read error raises SIGBUS, so
+// use it only for data that should be in memory.
 class Mapping {
  public:
   virtual ~Mapping() = default;
-  virtual char* data() const = 0;  // Writable only with kReadWrite.
+  virtual const char* data() const = 0;
   virtual size_t size() const = 0;
-  // Calls msync for a range, rounded out to page boundaries.
-  virtual Status Sync(size_t offset, size_t count) = 0;
+  // Moves a range into memory of its own, at the same address, so that its bytes survive later changes of the
+  // file. Other threads may be reading it.
+  virtual Status Detach(size_t offset, size_t count) = 0;
   // Returns true if all pages of the range are in memory, so that reading them will not block on the disk.
   // Also returns true if residency cannot be determined.
   virtual bool Resident(size_t /*offset*/, size_t /*count*/) const { return true; }
 };
-
-enum class MapMode : uint8_t { kReadOnly, kReadWrite };
 
 // An access pattern hint for a range of a file.
 enum class Access : uint8_t {
@@ -55,10 +55,14 @@ class File {
   virtual Status Sync() = 0;
   virtual Result<uint64_t> Size() = 0;
   virtual Status Truncate(uint64_t size) = 0;
-  // Reserves disk blocks for [0, size) and extends the file to that size. Returns kNotSupported if the file
-  // system cannot preallocate.
-  virtual Status Allocate(uint64_t size) = 0;
-  virtual Result<std::unique_ptr<Mapping>> Map(size_t size, MapMode mode) = 0;
+  // Reserves disk blocks for [0, size), without changing the size of the file. Truncate releases those beyond
+  // its end. Returns kNotSupported if the file system cannot preallocate.
+  virtual Status Allocate(uint64_t /*size*/) { return {StatusCode::kNotSupported, "cannot preallocate"}; }
+  // Makes a range read as zeros and frees its blocks. Returns kNotSupported if the file system cannot.
+  virtual Status PunchHole(uint64_t /*offset*/, uint64_t /*count*/) {
+    return {StatusCode::kNotSupported, "cannot punch a hole"};
+  }
+  virtual Result<std::unique_ptr<Mapping>> Map(size_t size) = 0;
   // A hint that does not affect the data read. A count of 0 extends to the end. Some systems ignore it.
   virtual void Advise(uint64_t /*offset*/, uint64_t /*count*/, Access /*access*/) {}
   // Returns the first position at or after `offset` that may hold non-zero data, or nullopt if the rest of
@@ -131,7 +135,8 @@ class FileSystem {
   virtual Status CopyPermissions(const std::string& /*from*/, const std::string& /*to*/) { return {}; }
   virtual Status SyncDirectory(const std::string& directory) = 0;
   // Syncs all data and metadata of the file system that contains `path`, which is faster than thousands of
-  // individual syncs. May return kNotSupported. Treat other errors as described for File::Sync.
+  // individual syncs. kNotSupported if the system cannot, or would not report a write error. Treat other
+  // errors as described for File::Sync.
   virtual Status SyncAll(const std::string& path) {
     return {StatusCode::kNotSupported, "cannot sync the file system containing " + path};
   }

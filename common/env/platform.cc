@@ -4,10 +4,13 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/random.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
+#include <utility>
 
 #if defined(__linux__)
 #include <sys/syscall.h>
@@ -68,6 +71,23 @@ int SyncToMedia(int fd) { return fsync(fd); }
 int SyncDataToMedia(int fd) { return fdatasync(fd); }
 
 #endif
+
+bool IsKernelAtLeast(int major, int minor) {
+  utsname system{};
+  std::pair<int, int> running;
+  return ::uname(&system) == 0 &&
+         std::sscanf(system.release, "%d.%d", &running.first, &running.second) == 2 &&
+         running >= std::pair(major, minor);
+}
+
+bool WriteFully(int fd, std::string_view bytes) {
+  while (!bytes.empty()) {
+    const ssize_t written = RetryOnEintr([&] { return ::write(fd, bytes.data(), bytes.size()); });
+    if (written < 0) return false;
+    bytes.remove_prefix(static_cast<size_t>(written));
+  }
+  return true;
+}
 
 bool SetNonBlockingAndCloseOnExec(int fd) {
   return fcntl(fd, F_SETFD, FD_CLOEXEC) != -1 && fcntl(fd, F_SETFL, O_NONBLOCK) != -1;

@@ -5,10 +5,12 @@
 #include <sys/stat.h>
 
 #include <array>
+#include <cerrno>
 #include <cstdint>
 #include <ctime>
 #include <optional>
 #include <string>
+#include <string_view>
 
 // 1 if the event loop and the sockets use Linux's own system calls, and 0 if they use the portable ones. The
 // `platforms` stage sets it to 0 on Linux, to run the code that macOS uses.
@@ -33,6 +35,19 @@ bool IsMainThread();
 const char* ExecutableName();
 // Returns nullopt early in boot, before the kernel has enough entropy.
 std::optional<uint64_t> KernelRandom();
+bool IsKernelAtLeast(int major, int minor);
+
+// Retries a system call on EINTR.
+template <class Call>
+auto RetryOnEintr(Call call) {
+  decltype(call()) result;
+  do {
+    result = call();
+  } while (result < 0 && errno == EINTR);
+  return result;
+}
+// Returns false and sets errno on failure. Async-signal-safe.
+bool WriteFully(int fd, std::string_view bytes);
 
 timespec ModificationTime(const struct stat& file);
 timespec StatusChangeTime(const struct stat& file);

@@ -33,35 +33,29 @@ constexpr size_t kPiecesPerCall = 64;
 constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
 
-// Retries a system call on EINTR.
-template <class Call>
-auto RetryOnEintr(Call call) {
-  decltype(call()) result;
-  do {
-    result = call();
-  } while (result < 0 && errno == EINTR);
-  return result;
-}
-
 class PosixMapping final : public Mapping {
  public:
   PosixMapping(char* data, size_t size, std::string path)
       : data_(data), size_(size), path_(std::move(path)) {}
   ~PosixMapping() override { ::munmap(data_, size_); }
-  char* data() const override { return data_; }
+  const char* data() const override { return data_; }
   size_t size() const override { return size_; }
 
-  Status Sync(size_t offset, size_t count) override {
-    static const auto kPage = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
-    if (offset > size_ || count > size_ - offset) {
-      return {StatusCode::kInvalidArgument,
-              StrCat("msync ", path_, ": range ", offset, '+', count, " is outside the mapping of ", size_)};
-    }
-    if (count == 0) return Status::Ok();
-    const size_t begin = offset / kPage * kPage;
-    if (RetryOnEintr([&] { return ::msync(data_ + begin, offset + count - begin, MS_SYNC); }) == 0)
-      return Status::Ok();
-    return ErrnoStatus("msync", path_, errno).WithFatal();
+  Status Detach([[maybe_unused]] size_t offset, [[maybe_unused]] size_t count) override {
+#if defined(__linux__)
+    const size_t begin = offset - offset % static_cast<size_t>(::sysconf(_SC_PAGESIZE));
+    const size_t bytes = offset + count - begin;
+    void* const copy = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (copy == MAP_FAILED) return ErrnoStatus("mmap a copy of", path_, errno);
+    std::copy_n(data_ + begin, bytes, static_cast<char*>(copy));
+    // Replaces the pages in one step, so that a reader never finds them unmapped.
+    if (::mremap(copy, bytes, bytes, MREMAP_MAYMOVE | MREMAP_FIXED, data_ + begin) != MAP_FAILED) return {};
+    const int error = errno;
+    ::munmap(copy, bytes);
+    return ErrnoStatus("mremap", path_, error);
+#else
+    return {StatusCode::kNotSupported, StrCat("cannot detach a mapping of ", path_)};
+#endif
   }
 
   bool Resident(size_t offset, size_t count) const override {
@@ -93,8 +87,7 @@ class PosixMapping final : public Mapping {
 
 class PosixFile final : public File {
  public:
-  PosixFile(Descriptor fd, std::string path, bool writable)
-      : fd_(std::move(fd)), path_(std::move(path)), writable_(writable) {}
+  PosixFile(Descriptor fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
 
   Result<size_t> ReadAt(uint64_t offset, std::span<char> buffer) override {
     size_t done = 0;
@@ -160,17 +153,6 @@ class PosixFile final : public File {
     return ErrnoStatus("truncate", path_, errno);
   }
 
-  Status Allocate(uint64_t size) override {
-    if (size == 0) return Status::Ok();
-#if defined(__linux__)
-    if (RetryOnEintr([&] { return ::fallocate(fd_.get(), 0, 0, static_cast<off_t>(size)); }) == 0)
-      return Status::Ok();
-    if (errno != EOPNOTSUPP && errno != ENOSYS) return ErrnoStatus("fallocate", path_, errno);
-#endif
-    return {StatusCode::kNotSupported,
-            StrCat("fallocate ", path_, ": the file system does not support preallocation")};
-  }
-
   Result<std::optional<uint64_t>> SeekData(uint64_t offset) override {
     const off_t found =
         RetryOnEintr([&] { return ::lseek(fd_.get(), static_cast<off_t>(offset), SEEK_DATA); });
@@ -181,11 +163,8 @@ class PosixFile final : public File {
     return ErrnoStatus("lseek", path_, errno);
   }
 
-  Result<std::unique_ptr<Mapping>> Map(size_t size, MapMode mode) override {
+  Result<std::unique_ptr<Mapping>> Map(size_t size) override {
     if (size == 0) return Status(StatusCode::kInvalidArgument, StrCat("map ", path_, ": size 0"));
-    if (mode == MapMode::kReadWrite && !writable_) {
-      return Status(StatusCode::kInvalidArgument, StrCat("map ", path_, ": file is open read-only"));
-    }
     // Reading a mapping beyond the end of the file would raise SIGBUS.
     const auto bytes = Size();
     if (!bytes) return bytes.status();
@@ -193,13 +172,17 @@ class PosixFile final : public File {
       return Status(StatusCode::kInvalidArgument,
                     StrCat("map ", path_, ": requested ", size, " bytes, but the file has ", *bytes));
     }
-    const int protection = mode == MapMode::kReadWrite ? PROT_READ | PROT_WRITE : PROT_READ;
-    void* const data = ::mmap(nullptr, size, protection, MAP_SHARED, fd_.get(), 0);
+    void* const data = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd_.get(), 0);
     if (data == MAP_FAILED) return ErrnoStatus("mmap", path_, errno);
     return std::unique_ptr<Mapping>(std::make_unique<PosixMapping>(static_cast<char*>(data), size, path_));
   }
 
 #if defined(__linux__)
+  Status Allocate(uint64_t size) override { return ChangeBlocks(0, 0, size); }
+  Status PunchHole(uint64_t offset, uint64_t count) override {
+    return ChangeBlocks(FALLOC_FL_PUNCH_HOLE, offset, count);
+  }
+
   void Advise(uint64_t offset, uint64_t count, Access access) override {
     if (access == Access::kWillSync) {
       // This call does not wait, so it does not consume a writeback error; fdatasync still reports it.
@@ -216,9 +199,20 @@ class PosixFile final : public File {
 #endif
 
  private:
+#if defined(__linux__)
+  Status ChangeBlocks(int mode, uint64_t offset, uint64_t count) {
+    const auto change = [&] {
+      return ::fallocate(fd_.get(), mode | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(offset),
+                         static_cast<off_t>(count));
+    };
+    if (count == 0 || RetryOnEintr(change) == 0) return Status::Ok();
+    if (errno != EOPNOTSUPP && errno != ENOSYS) return ErrnoStatus("fallocate", path_, errno);
+    return {StatusCode::kNotSupported, StrCat("fallocate ", path_, ": the file system does not support it")};
+  }
+#endif
+
   Descriptor fd_;
   const std::string path_;
-  const bool writable_;
 };
 
 class PosixLock final : public FileLock {
@@ -289,8 +283,7 @@ class PosixFileSystem final : public FileSystem {
     if (::fstat(fd.get(), &info) != 0) return ErrnoStatus("stat", path, errno);
     if (!S_ISREG(info.st_mode))
       return Status(StatusCode::kIoError, StrCat("open ", path, ": not a regular file"));
-    return std::unique_ptr<File>(
-        std::make_unique<PosixFile>(std::move(fd), path, mode != OpenMode::kReadOnly));
+    return std::unique_ptr<File>(std::make_unique<PosixFile>(std::move(fd), path));
   }
 
 #if defined(__linux__)
@@ -315,7 +308,7 @@ class PosixFileSystem final : public FileSystem {
       if (errno == EEXIST) return ErrnoStatus("create", path, errno);
       return unsupported("link");
     }
-    return std::unique_ptr<File>(std::make_unique<PosixFile>(std::move(fd), path, true));
+    return std::unique_ptr<File>(std::make_unique<PosixFile>(std::move(fd), path));
   }
 #endif
 
@@ -337,13 +330,7 @@ class PosixFileSystem final : public FileSystem {
     constexpr int kNew = O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC;
     const Descriptor file(RetryOnEintr([&] { return ::openat(dir_fd.get(), name.c_str(), kNew, 0600); }));
     if (file.get() < 0) return ErrnoStatus("create", path, errno);
-    while (!content.empty()) {
-      const ssize_t written =
-          RetryOnEintr([&] { return ::write(file.get(), content.data(), content.size()); });
-      if (written < 0) return ErrnoStatus("write", path, errno);
-      content.remove_prefix(static_cast<size_t>(written));
-    }
-    return Status::Ok();
+    return WriteFully(file.get(), content) ? Status::Ok() : ErrnoStatus("write", path, errno);
   }
 
   bool Exists(const std::string& path) override {
@@ -454,6 +441,8 @@ class PosixFileSystem final : public FileSystem {
 
 #if defined(__linux__)
   Status SyncAll(const std::string& path) override {
+    // Older kernels report success although a write has failed.
+    if (!IsKernelAtLeast(5, 8)) return FileSystem::SyncAll(path);
     const Descriptor fd(RetryOnEintr([&] { return ::open(path.c_str(), O_RDONLY | O_CLOEXEC); }));
     if (fd.get() < 0) return ErrnoStatus("open", path, errno);
     if (RetryOnEintr([&] { return ::syncfs(fd.get()); }) == 0) return Status::Ok();

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <atomic>
-#include <cerrno>
 #include <chrono>
 #include <exception>
 #include <future>
@@ -22,6 +21,7 @@
 #include <spdlog/spdlog.h>
 
 #include "common/base/strings.h"
+#include "common/env/platform.h"
 #include "common/process/limits.h"
 
 namespace orbitmq::process {
@@ -100,11 +100,7 @@ class StderrSink final : public spdlog::sinks::base_sink<std::mutex> {
   void sink_it_(const spdlog::details::log_msg& message) override {
     spdlog::memory_buf_t text;
     formatter_->format(message, text);
-    for (std::string_view rest(text.data(), text.size()); !rest.empty();) {
-      const ssize_t written = ::write(STDERR_FILENO, rest.data(), rest.size());
-      if (written < 0 && errno != EINTR) return;
-      if (written > 0) rest.remove_prefix(static_cast<size_t>(written));
-    }
+    (void)WriteFully(STDERR_FILENO, {text.data(), text.size()});
   }
   void flush_() override {}
 };

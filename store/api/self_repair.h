@@ -17,7 +17,7 @@ namespace orbitmq::store {
 // What a broker can repair without an operator (decision 0179).
 enum class RepairKind : uint8_t {
   kRecord,    // It replaced corrupt records with its master's.
-  kQueue,     // It rebuilt consume queue entries from the log.
+  kQueue,     // It rebuilt consume queue entries or the key index from the log.
   kRestart,   // Its store failed, so it exits to be restarted.
   kSlowDisk,  // It stood aside, because its syncs are much slower than those of its peers.
   kFullDisk,  // As a full slave, it deleted a segment that only its outdated state still needed.

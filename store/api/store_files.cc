@@ -79,6 +79,7 @@ constexpr StoreFileRule kStoreFileRules[] = {
     {kProvisionalFences, "orbitmq/provisional_fences", kKeep, kOmit, kReplace, kNone},
     {kTailBackups, "orbitmq/cut/", kKeep, kOmitButWatch, kReplace, kNone},
     {kRepairBackups, "orbitmq/repair-*", kKeep, kOmit, kReplace, kNone},
+    {kIndexReplacement, "orbitmq/new_index/", kDiscard, kOmit, kReplace, kNone},
     {kRepairHistory, "orbitmq/repairs", kKeep, kOmit, kReplace, kNone},
 
     {kNamesrvDirectory, "namesrv/", kKeep, kBeforeLog, kReplace, kNone},

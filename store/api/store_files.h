@@ -72,6 +72,7 @@ enum class StoreFile : uint8_t {
   kProvisionalFences,
   kTailBackups,
   kRepairBackups,
+  kIndexReplacement,  // Exists while a running broker rebuilds its key index.
   kRepairHistory,
 
   kNamesrvDirectory,

@@ -2,7 +2,6 @@
 #include "store/index/index_file.h"
 
 #include <algorithm>
-#include <cstring>
 #include <limits>
 #include <utility>
 
@@ -20,56 +19,30 @@ constexpr size_t kWriteOutBytes = 16 * 1024;
 constexpr int32_t kDenseChainStride = 256;
 constexpr int32_t kEntriesPerBlock = 2048;
 
-uint64_t MappedBytes(IndexShape shape) { return kIndexHeaderBytes + 4 * static_cast<uint64_t>(shape.slots); }
-uint64_t FileBytes(IndexShape shape) {
-  return MappedBytes(shape) + kEntryBytes * static_cast<uint64_t>(shape.entries);
-}
-
-constexpr size_t kHeadBucketsMin = 256;
+constexpr int32_t kEntriesPerBatch = 3276;                 // 64 KiB.
 constexpr int64_t kClockRollbackMsMax = int64_t{1} << 50;  // Prevents overflow.
 
-// Rewrites the current contents, so that every hole is backed by disk blocks.
-Status RewriteInPlace(File& file, uint64_t bytes) {
-  std::string buffer(size_t{256} << 10, '\0');
-  for (uint64_t at = 0; at < bytes;) {
-    const auto part = std::span(buffer).first(std::min<uint64_t>(buffer.size(), bytes - at));
-    auto read = file.ReadAt(at, part);
-    if (!read.ok()) return read.status();
-    if (*read == 0) break;
-    const std::string_view pieces[] = {std::string_view(buffer).substr(0, *read)};
-    if (Status s = file.WriteAt(at, pieces); !s.ok()) return s;
-    at += *read;
-  }
-  return {};
+uint64_t EntriesOffset(IndexShape shape) { return SlotTable::OffsetOf(shape.slots); }
+uint64_t FileBytes(IndexShape shape) {
+  return EntriesOffset(shape) + kEntryBytes * static_cast<uint64_t>(shape.entries);
+}
+
+struct IndexEntry {
+  int32_t hash = 0;
+  int64_t log_offset = 0;
+  int32_t previous = 0;
+};
+
+IndexEntry EntryIn(std::string_view entries, int32_t index) {
+  const char* const raw = entries.data() + static_cast<size_t>(index) * kEntryBytes;
+  return {LoadBigEndian<int32_t>(raw), LoadBigEndian<int64_t>(raw + 4), LoadBigEndian<int32_t>(raw + 16)};
+}
+
+Status WriteBytesAt(File& file, uint64_t offset, std::string_view bytes) {
+  return file.WriteAt(offset, std::span(&bytes, 1));
 }
 
 }  // namespace
-
-// Slot numbers are already hashes, so they need no further hashing.
-size_t ChainHeads::BucketOf(int32_t slot) const {
-  const size_t mask = buckets_.size() - 1;
-  size_t bucket = static_cast<size_t>(slot) & mask;
-  while (buckets_[bucket].entry != 0 && buckets_[bucket].slot != slot) bucket = (bucket + 1) & mask;
-  return bucket;
-}
-
-void ChainHeads::Set(int32_t slot, int32_t entry) {
-  if (2 * (used_ + 1) > buckets_.size()) {
-    const std::vector<Head> before =
-        std::exchange(buckets_, std::vector<Head>(std::max(kHeadBucketsMin, 2 * buckets_.size())));
-    for (const Head& head : before) {
-      if (head.entry != 0) buckets_[BucketOf(head.slot)] = head;
-    }
-  }
-  Head& head = buckets_[BucketOf(slot)];
-  if (head.entry == 0) ++used_;
-  head = {slot, entry};
-}
-
-void ChainHeads::Clear() {
-  if (used_ > 0) std::fill(buckets_.begin(), buckets_.end(), Head{});
-  used_ = 0;
-}
 
 int32_t IndexKeyHash(std::string_view key_text) {
   const int32_t hash = JavaStringHash(key_text);
@@ -101,14 +74,14 @@ IndexHeader IndexHeader::Decode(std::string_view bytes) {
   return header;
 }
 
-IndexFile::IndexFile(std::unique_ptr<File> file, std::unique_ptr<Mapping> mapping, std::string path,
-                     IndexShape shape, const IndexHeader& header)
+IndexFile::IndexFile(std::unique_ptr<File> file, std::string path, IndexShape shape,
+                     const IndexHeader& header)
     : file_(std::move(file)),
-      mapping_(std::move(mapping)),
       path_(std::move(path)),
       shape_(shape),
+      file_header_(header),
       header_(header),
-      written_(header.next_entry) {}
+      written_(header) {}
 
 Result<std::shared_ptr<IndexFile>> IndexFile::Create(FileSystem& files, const std::string& path,
                                                      IndexShape shape, const IndexHeader& initial_header) {
@@ -119,13 +92,13 @@ Result<std::shared_ptr<IndexFile>> IndexFile::Create(FileSystem& files, const st
     if (Status s = (*file)->Truncate(0); !s.ok()) return s;
     if (Status s = (*file)->Truncate(FileBytes(shape)); !s.ok()) return s;
   }
-  auto mapping = (*file)->Map(static_cast<size_t>(MappedBytes(shape)), MapMode::kReadWrite);
-  if (!mapping.ok()) return mapping.status();
-  auto index =
-      std::make_shared<IndexFile>(*std::move(file), *std::move(mapping), path, shape, initial_header);
-  if (Status s = index->Reserve(); !s.ok()) return s;
-  const std::string header = initial_header.Encode();
-  std::memcpy(index->mapping_->data(), header.data(), header.size());
+  // Slots are written in no order, which would fragment a sparse file.
+  if (Status s = (*file)->Allocate(EntriesOffset(shape)); !s.ok() && s.code() != StatusCode::kNotSupported)
+    return s;
+  if (Status s = WriteBytesAt(**file, 0, initial_header.Encode()); !s.ok()) return s;
+  auto index = std::make_shared<IndexFile>(*std::move(file), path, shape, initial_header);
+  const MutexLock lock(index->mutex_);
+  index->slots_ = std::make_unique<SlotTable>(shape.slots);
   return index;
 }
 
@@ -140,17 +113,18 @@ Result<std::shared_ptr<IndexFile>> IndexFile::Open(FileSystem& files, const std:
                   StrCat(path, ": file size is ", *size, " bytes, but maxHashSlotNum ", shape.slots,
                          " and maxIndexNum ", shape.entries, " require ", FileBytes(shape)));
   }
-  auto mapping = (*file)->Map(static_cast<size_t>(MappedBytes(shape)), MapMode::kReadWrite);
-  if (!mapping.ok()) return mapping.status();
-  const IndexHeader header = IndexHeader::Decode({(*mapping)->data(), kIndexHeaderBytes});
+  std::string head(kIndexHeaderBytes, '\0');
+  if (auto read = (*file)->ReadAt(0, head); !read.ok()) return read.status();
+  const IndexHeader header = IndexHeader::Decode(head);
   if (header.next_entry > shape.entries || header.end_log_offset < header.begin_log_offset) {
     return Status(StatusCode::kCorrupt,
                   StrCat(path, ": invalid header: ", header.next_entry, " entries of ", shape.entries,
                          " and log offsets ", header.begin_log_offset, "..", header.end_log_offset));
   }
   char unused_entry[kEntryBytes] = {};
-  if (auto read = (*file)->ReadAt(MappedBytes(shape), unused_entry); !read.ok()) return read.status();
-  auto index = std::make_shared<IndexFile>(*std::move(file), *std::move(mapping), path, shape, header);
+  if (auto read = (*file)->ReadAt(EntriesOffset(shape), unused_entry); !read.ok()) return read.status();
+  auto index = std::make_shared<IndexFile>(*std::move(file), path, shape, header);
+  if (Status s = index->full() ? Status() : index->LoadSlots(); !s.ok()) return s;
   const MutexLock lock(index->mutex_);
   // Apache's broker records no rollback, but its header may reveal one.
   const auto bounded = [](int64_t ms) { return std::clamp<int64_t>(ms, 0, kClockRollbackMsMax); };
@@ -165,21 +139,23 @@ IndexHeader IndexFile::header() const {
   return header_;
 }
 
-Status IndexFile::Reserve() {
-  if (reserved_) return {};
-  Status reserved = file_->Allocate(MappedBytes(shape_));
-  if (reserved.code() == StatusCode::kNotSupported) reserved = RewriteInPlace(*file_, MappedBytes(shape_));
-  if (!reserved.ok()) return reserved.Annotate("reserve the blocks of an index file");
-  reserved_ = true;
+Status IndexFile::LoadSlots() {
+  if (const MutexLock lock(mutex_); slots_ != nullptr) return {};
+  auto slots = SlotTable::Read(*file_, shape_.slots);
+  if (!slots.ok()) return slots.status();
+  const MutexLock lock(mutex_);
+  slots_ = *std::move(slots);
   return {};
 }
 
-char* IndexFile::Slot(int32_t slot) const {
-  return mapping_->data() + kIndexHeaderBytes + 4 * static_cast<size_t>(slot);
+Result<int32_t> IndexFile::ReadSlot(int32_t slot) const {
+  char bytes[sizeof(int32_t)] = {};
+  if (const auto read = file_->ReadAt(SlotTable::OffsetOf(slot), bytes); !read.ok()) return read.status();
+  return LoadBigEndian<int32_t>(bytes);
 }
 
 uint64_t IndexFile::EntryAt(int32_t number) const {
-  return MappedBytes(shape_) + kEntryBytes * static_cast<uint64_t>(number);
+  return EntriesOffset(shape_) + kEntryBytes * static_cast<uint64_t>(number);
 }
 
 bool IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
@@ -187,8 +163,7 @@ bool IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
   if (header_.next_entry >= shape_.entries) return false;
   const int64_t time_ms = ToEpochMillis(store_time);
   const int32_t slot = SlotOf(hash);
-  int32_t previous = pending_heads_.Find(slot);
-  if (previous == 0) previous = LoadBigEndian<int32_t>(Slot(slot));
+  int32_t previous = slots_->Get(slot);
   if (previous <= 0 || previous >= header_.next_entry) previous = 0;
   int64_t seconds = header_.begin_time_ms <= 0 ? 0 : (time_ms - header_.begin_time_ms) / 1000;
   seconds = std::clamp<int64_t>(seconds, 0, std::numeric_limits<int32_t>::max());
@@ -198,7 +173,7 @@ bool IndexFile::Put(int32_t hash, LogOffset at, WallTime store_time) {
   StoreBigEndian<int32_t>(entry + 12, static_cast<int32_t>(seconds));
   StoreBigEndian<int32_t>(entry + 16, previous);
   pending_.append(entry, kEntryBytes);
-  pending_heads_.Set(slot, header_.next_entry);
+  slots_->Set(slot, header_.next_entry);
   if (header_.next_entry <= 1) {
     header_.begin_log_offset = at.value;
     header_.begin_time_ms = time_ms;
@@ -223,41 +198,79 @@ Status IndexFile::WriteOut(WriteMode mode) {
     const MutexLock lock(mutex_);
     if (pending_.empty() || (mode == WriteMode::kIfBufferFull && pending_.size() < kWriteOutBytes)) return {};
     entries = pending_;
-    first = written_;
+    first = written_.next_entry;
     header = header_;
     rollback_ms = clock_rollback_ms_;
   }
-  if (Status s = Reserve(); !s.ok()) return s;
   if (rollback_ms != written_rollback_ms_) {
     char bytes[sizeof(int64_t)];
     StoreBigEndian<int64_t>(bytes, rollback_ms);
-    const std::string_view rollback[] = {{bytes, sizeof(bytes)}};
-    if (Status s = file_->WriteAt(EntryAt(0), rollback); !s.ok()) return s;
+    if (Status s = WriteBytesAt(*file_, EntryAt(0), {bytes, sizeof(bytes)}); !s.ok()) return s;
     written_rollback_ms_ = rollback_ms;
   }
-  const std::string_view pieces[] = {entries};
-  if (Status s = file_->WriteAt(EntryAt(first), pieces); !s.ok()) return s;
-  const std::string encoded = header.Encode();
+  if (Status s = WriteBytesAt(*file_, EntryAt(first), entries); !s.ok()) return s;
   const MutexLock lock(mutex_);
-  // Write order: entries, header, slots. If the process is killed in between, chains lose only their newest
-  // keys.
-  std::memcpy(mapping_->data(), encoded.data(), encoded.size());
-  for (const ChainHeads::Head& head : pending_heads_.buckets()) {
-    if (head.entry != 0) StoreBigEndian<int32_t>(Slot(head.slot), head.entry);
-  }
-  pending_heads_.Clear();
-  written_ += static_cast<int32_t>(entries.size() / kEntryBytes);
+  written_ = header;
   pending_.erase(0, entries.size());
   return {};
 }
 
+std::optional<SlotTable::Change> IndexFile::TakeWritableChange(uint64_t from) {
+  auto change = slots_ == nullptr ? std::nullopt : slots_->TakeChange(from);
+  if (!change) return change;
+  // Rewinds each chain that has pending entries to its newest one in the file, and writes it again later.
+  for (int32_t i = header_.next_entry - written_.next_entry; i-- > 0;) {
+    const IndexEntry entry = EntryIn(pending_, i);
+    const uint64_t at = SlotTable::OffsetOf(SlotOf(entry.hash));
+    if (at < change->offset || at >= change->offset + change->bytes.size()) continue;
+    StoreBigEndian<int32_t>(change->bytes.data() + (at - change->offset), entry.previous);
+    slots_->MarkChanged(at, 1);
+  }
+  if (change->offset == 0) change->bytes.replace(0, kIndexHeaderBytes, written_.Encode());
+  return change;
+}
+
+// Write order: entries, header, slots. If the process is killed in between, chains lose only their newest
+// keys.
+Status IndexFile::WriteSlots() {
+  const MutexLock writing(writing_slots_);
+  for (uint64_t from = 0;;) {
+    std::optional<SlotTable::Change> change;
+    IndexHeader header;
+    {
+      const MutexLock lock(mutex_);
+      change = TakeWritableChange(from);
+      header = written_;
+    }
+    Status status = header == file_header_ ? Status() : WriteBytesAt(*file_, 0, header.Encode());
+    if (status.ok()) file_header_ = header;
+    if (!change) return status;
+    if (status.ok()) status = WriteBytesAt(*file_, change->offset, change->bytes);
+    if (!status.ok()) {
+      const MutexLock lock(mutex_);
+      slots_->MarkChanged(change->offset, change->bytes.size());
+      return status;
+    }
+    from = change->offset + change->bytes.size();
+  }
+}
+
+Status IndexFile::Seal() {
+  if (Status s = WriteOut(WriteMode::kAll); !s.ok()) return s;
+  if (Status s = WriteSlots(); !s.ok()) return s;
+  const MutexLock writing(writing_slots_);
+  const MutexLock lock(mutex_);
+  slots_.reset();
+  return {};
+}
+
 Status IndexFile::Sync() {
-  if (Status s = mapping_->Sync(0, mapping_->size()); !s.ok()) return s;
+  if (Status s = WriteSlots(); !s.ok()) return s;
   return file_->Sync();
 }
 
 Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
-  int32_t number = 0;
+  std::optional<int32_t> newest;
   int32_t written = 0;
   int64_t rollback_ms = 0;
   IndexHeader header;
@@ -268,12 +281,14 @@ Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
     if (header_.end_time_ms + rollback_ms < query.begin_ms ||
         header_.begin_time_ms - rollback_ms > query.end_ms)
       return true;
-    number = pending_heads_.Find(SlotOf(query.hash));
-    if (number == 0) number = LoadBigEndian<int32_t>(Slot(SlotOf(query.hash)));
+    if (slots_ != nullptr) newest = slots_->Get(SlotOf(query.hash));
     header = header_;
-    written = written_;
-    if (number >= written) pending = pending_;
+    written = written_.next_entry;
+    if (newest >= written) pending = pending_;
   }
+  const Result<int32_t> slot = newest ? Result<int32_t>(*newest) : ReadSlot(SlotOf(query.hash));
+  if (!slot.ok()) return slot.status();
+  int32_t number = *slot;
   if (number >= header.next_entry) return true;
   std::string block;        // The entries that were last read from the file.
   int32_t block_first = 0;  // The number of the first of them.
@@ -317,7 +332,7 @@ Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
 int32_t IndexFile::CountTrailingEntriesAt(LogOffset at) const {
   const MutexLock lock(mutex_);
   int32_t count = 0;
-  for (int32_t number = written_ - 1; number > 0; --number) {
+  for (int32_t number = written_.next_entry - 1; number > 0; --number) {
     char raw[kEntryBytes];
     const auto read = file_->ReadAt(EntryAt(number), raw);
     if (!read.ok() || *read != kEntryBytes || LoadBigEndian<int64_t>(raw + 4) != at.value) break;
@@ -327,62 +342,69 @@ int32_t IndexFile::CountTrailingEntriesAt(LogOffset at) const {
 }
 
 Status IndexFile::Rebuild(const IndexHeader& header) {
-  if (Status s = Reserve(); !s.ok()) return s;
-  const MutexLock lock(mutex_);
-  std::memset(mapping_->data() + kIndexHeaderBytes, 0, 4 * static_cast<size_t>(shape_.slots));
-  constexpr int32_t kBatch = 3276;
+  auto slots = std::make_unique<SlotTable>(shape_.slots);
+  slots->MarkChanged(0, EntriesOffset(shape_));
   std::string raw;
   int64_t newest = 0;
   int32_t slots_used = 0;
-  for (int32_t number = 1; number < header.next_entry; number += kBatch) {
-    const int32_t count = std::min(kBatch, header.next_entry - number);
+  for (int32_t number = 1; number < header.next_entry; number += kEntriesPerBatch) {
+    const int32_t count = std::min(kEntriesPerBatch, header.next_entry - number);
     raw.resize(static_cast<size_t>(count) * kEntryBytes);
     auto read = file_->ReadAt(EntryAt(number), raw);
     if (!read.ok()) return read.status();
     for (int32_t i = 0; i < count; ++i) {
-      const auto hash = LoadBigEndian<int32_t>(raw.data() + static_cast<size_t>(i) * kEntryBytes);
-      const auto at = LoadBigEndian<int64_t>(raw.data() + static_cast<size_t>(i) * kEntryBytes + 4);
-      const auto previous = LoadBigEndian<int32_t>(raw.data() + static_cast<size_t>(i) * kEntryBytes + 16);
+      const auto [hash, at, previous] = EntryIn(raw, i);
       // Entries are in log order, and each points to its predecessor in the chain. A hash of 0 means that the
       // sector was lost in a crash; a key that really hashes to 0 merely causes a rebuild of the file.
-      if (hash <= 0 || at < newest || previous != LoadBigEndian<int32_t>(Slot(SlotOf(hash)))) {
+      if (hash <= 0 || at < newest || previous != slots->Get(SlotOf(hash))) {
         return {StatusCode::kCorrupt,
                 StrCat(path_, ": entry ", number + i, " is invalid: hash ", hash, ", log offset ", at,
                        " after ", newest, ", previous entry ", previous)};
       }
       newest = at;
-      slots_used += LoadBigEndian<int32_t>(Slot(SlotOf(hash))) == 0 ? 1 : 0;
-      StoreBigEndian<int32_t>(Slot(SlotOf(hash)), number + i);
+      slots_used += previous == 0 ? 1 : 0;
+      slots->Set(SlotOf(hash), number + i);
     }
   }
   if (header.next_entry > 1 && newest != header.end_log_offset) {
     return {StatusCode::kCorrupt, StrCat(path_, ": the entries end at log offset ", newest,
                                          ", but the header ends at ", header.end_log_offset)};
   }
+  const MutexLock writing(writing_slots_);
+  const MutexLock lock(mutex_);
   header_ = header;
   header_.slots_used = slots_used;
-  written_ = header.next_entry;
+  written_ = header_;
   pending_.clear();
-  pending_heads_.Clear();
-  const std::string encoded = header_.Encode();
-  std::memcpy(mapping_->data(), encoded.data(), encoded.size());
+  slots_ = std::move(slots);
   return {};
 }
 
+// Unlinks the entries from their chains, newest first, so that the work is proportional to their number.
 Result<bool> IndexFile::TruncateAbove(LogOffset log_end) {
-  IndexHeader truncated = header();
-  for (; truncated.next_entry > 1; --truncated.next_entry) {
-    char raw[kEntryBytes];
-    auto read = file_->ReadAt(EntryAt(truncated.next_entry - 1), raw);
-    if (!read.ok()) return read.status();
-    truncated.end_log_offset = *read == kEntryBytes ? LoadBigEndian<int64_t>(raw + 4) : log_end.value;
-    if (truncated.end_log_offset < log_end.value) break;
+  if (header().begin_log_offset >= log_end.value) return false;
+  if (Status s = LoadSlots(); !s.ok()) return s;
+  const MutexLock writing(writing_slots_);
+  std::string raw;
+  for (int32_t end = header().next_entry; end > 1;) {
+    const int32_t first = std::max(1, end - kEntriesPerBatch);
+    raw.resize(static_cast<size_t>(end - first) * kEntryBytes);
+    if (const auto read = file_->ReadAt(EntryAt(first), raw); !read.ok()) return read.status();
+    const MutexLock lock(mutex_);
+    for (; end > first; --end) {
+      const IndexEntry entry = EntryIn(raw, end - 1 - first);
+      // The header's end time is kept: it may be later than the last entry's store time, but never earlier.
+      header_.end_log_offset = entry.log_offset;
+      written_ = header_;
+      if (entry.log_offset < log_end.value) return true;
+      if (entry.hash < 0) return Status(StatusCode::kCorrupt, StrCat(path_, ": an entry has no valid hash"));
+      slots_->Set(SlotOf(entry.hash), entry.previous);
+      header_.slots_used -= entry.previous == 0 ? 1 : 0;
+      --header_.next_entry;
+    }
+    written_ = header_;
   }
-  if (truncated.next_entry <= 1) return false;
-  // The header's end time is kept: it may be later than the last entry's store time, but never earlier.
-  if (truncated.next_entry == header().next_entry) return true;
-  if (Status s = Rebuild(truncated); !s.ok()) return s;
-  return true;
+  return false;
 }
 
 }  // namespace orbitmq::store

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "common/message/sys_flag.h"
@@ -38,15 +39,22 @@ bool IsIndexFileName(std::string_view name) {
 // More than a query may reject before it ends.
 constexpr size_t kIdRunCandidatesMax = size_t{1} << 16;
 
+// The log can replace an index file, so one that cannot be read is treated like a corrupt one.
+bool NeedsRebuild(const Status& status) {
+  return status.code() == StatusCode::kCorrupt || status.code() == StatusCode::kIoError;
+}
+
 }  // namespace
 
-KeyIndex::KeyIndex(FileSystem& files, Clock& clock, Logger& log, const StoreOptions& options)
+KeyIndex::KeyIndex(FileSystem& files, Clock& clock, Logger& log, const StoreOptions& options,
+                   std::function<void(const std::string&)> on_unreadable)
     : files_(files),
       clock_(clock),
       log_(log),
+      options_(options),
+      on_unreadable_(std::move(on_unreadable)),
       directory_(PathOf(options.root, StoreFile::kKeyIndex)),
       shape_{options.index_slots, options.index_entries},
-      enabled_(options.index_enabled),
       index_files_(std::make_shared<const Files>()) {}
 
 std::shared_ptr<const KeyIndex::Files> KeyIndex::all() const {
@@ -65,7 +73,7 @@ Result<std::shared_ptr<IndexFile>> KeyIndex::WritableFile() {
   if (!current->empty() && !current->back()->full()) return current->back();
   IndexHeader initial_header;
   if (!current->empty()) {
-    if (Status s = current->back()->WriteOut(IndexFile::WriteMode::kAll); !s.ok()) return s;
+    if (Status s = current->back()->Seal(); !s.ok()) return s;
     const IndexHeader last = current->back()->header();
     initial_header.begin_time_ms = initial_header.end_time_ms = last.end_time_ms;
     initial_header.begin_log_offset = initial_header.end_log_offset = last.end_log_offset;
@@ -106,7 +114,7 @@ Status KeyIndex::PutKey(int32_t hash, const MessageView& record) {
 }
 
 Status KeyIndex::Put(const MessageView& record, const PackedProperties& packed) {
-  if (!enabled_ || TransactionTypeOf(record.sys_flag) == TransactionType::kRollback) return {};
+  if (!options_.index_enabled || TransactionTypeOf(record.sys_flag) == TransactionType::kRollback) return {};
   if (record.log_offset.value < newest_record_) return {};
   const int32_t present = record.log_offset.value == newest_record_ ? newest_entries_ : 0;
   IndexHashesOf(record, packed, hashes_);
@@ -159,7 +167,9 @@ Result<IndexHeader> KeyIndex::Find(const QueryRequest& request, IndexFile::Visit
     const IndexFile::Query query{hash, ToEpochMillis(request.begin), ToEpochMillis(request.end)};
     // Every file is considered, because the clock may have been set back between two of them.
     for (auto it = current->rbegin(); it != current->rend(); ++it) {
-      if (Result<bool> more = (*it)->Find(query, visitor); !more.ok() || !*more) return more;
+      Result<bool> more = (*it)->Find(query, visitor);
+      if (NeedsRebuild(more.status())) on_unreadable_((*it)->path());
+      if (!more.ok() || !*more) return more;
     }
     return true;
   };
@@ -223,6 +233,7 @@ std::optional<LogOffset> KeyIndex::end() const {
 }
 
 Status KeyIndex::Load() {
+  (void)DiscardReplacement();
   if (!files_.Exists(directory_)) return {};
   auto listed = files_.List(directory_);
   if (!listed.ok()) return listed.status();
@@ -243,8 +254,8 @@ Status KeyIndex::Load() {
         loaded.push_back(*std::move(file));
         continue;
       }
-      if (file.status().code() != StatusCode::kCorrupt) return file.status();
-      log_.Warn("index file is corrupt; rebuilding it and all newer ones",
+      if (!NeedsRebuild(file.status())) return file.status();
+      log_.Warn("index file is corrupt or unreadable; rebuilding it and all newer ones",
                 {{"status", file.status().ToString()}});
       dropping = true;
     }
@@ -292,8 +303,9 @@ Result<bool> KeyIndex::RestoreTo(const Position& position, Shutdown shutdown) {
   if (Status s = DropFrom(at + 1); !s.ok()) return s;
   if (shutdown == Shutdown::kCrash || (*current)[at]->header() != position.header) {
     if (Status s = (*current)[at]->Rebuild(position.header); !s.ok()) {
-      if (s.code() == StatusCode::kCorrupt) return false;
-      return s;
+      if (!NeedsRebuild(s)) return s;
+      log_.Warn("cannot roll back an index file", {{"status", s.ToString()}});
+      return false;
     }
   }
   FindNewestRecord();
@@ -306,8 +318,8 @@ Status KeyIndex::RebuildNewest(int64_t time_ms) {
   for (size_t i = current->size(); i-- > 0;) {
     if (i + 1 < current->size() && (*current)[i]->header().end_time_ms < time_ms) break;
     const Status s = (*current)[i]->Rebuild((*current)[i]->header());
-    if (s.code() == StatusCode::kCorrupt) keep = i;
-    if (!s.ok() && s.code() != StatusCode::kCorrupt) return s;
+    if (!s.ok() && !NeedsRebuild(s)) return s;
+    if (!s.ok()) keep = i;
   }
   return DropFrom(keep);
 }
@@ -329,6 +341,53 @@ Status KeyIndex::DropAbove(LogOffset log_end) {
     if (kept.ok() && *kept) break;
   }
   return DropFrom(keep);
+}
+
+Result<std::unique_ptr<KeyIndex>> KeyIndex::BeginReplacement(const std::string& path) const {
+  Files shared = *all();
+  const auto first = std::ranges::find(shared, path, &IndexFile::path);
+  if (first == shared.end()) return Status(StatusCode::kNotFound, StrCat(path, " has been deleted"));
+  shared.erase(first, shared.end());
+  if (Status s = DiscardReplacement(); !s.ok()) return s;
+  auto replacement = std::make_unique<KeyIndex>(files_, clock_, log_, options_, on_unreadable_);
+  replacement->directory_ = PathOf(options_.root, StoreFile::kIndexReplacement);
+  replacement->replaces_from_ = path;
+  if (Status s = CreateDirectoriesDurably(files_, replacement->directory_); !s.ok()) return s;
+  replacement->Publish(std::move(shared));
+  replacement->FindNewestRecord();
+  return replacement;
+}
+
+// The old files go first, newest first, so that a crash in between leaves the beginning of an index.
+Status KeyIndex::Adopt(KeyIndex& replacement) {
+  Files kept = *all();
+  for (; !kept.empty() && kept.back()->path() >= replacement.replaces_from_; kept.pop_back()) {
+    if (Status s = files_.Remove(kept.back()->path()); !s.ok() && s.code() != StatusCode::kNotFound) return s;
+  }
+  if (Status s = files_.SyncDirectory(directory_); !s.ok()) return s;
+  for (const auto built = replacement.all(); const auto& file : *built) {
+    if (!file->path().starts_with(replacement.directory_)) continue;
+    const std::string path = StrCat(directory_, "/", FileNameOf(file->path()));
+    if (Status s = files_.Rename(file->path(), path); !s.ok()) return s;
+    if (Status s = files_.SyncDirectory(directory_); !s.ok()) return s;
+    auto opened = IndexFile::Open(files_, path, shape_);
+    if (!opened.ok()) return opened.status();
+    kept.push_back(*std::move(opened));
+  }
+  Publish(std::move(kept));
+  FindNewestRecord();
+  return {};
+}
+
+Status KeyIndex::DiscardReplacement() const {
+  const std::string directory = PathOf(options_.root, StoreFile::kIndexReplacement);
+  if (!files_.Exists(directory)) return {};
+  const auto listed = files_.List(directory);
+  if (!listed.ok()) return listed.status();
+  for (const DirEntry& entry : *listed) {
+    if (Status s = files_.Remove(StrCat(directory, "/", entry.name)); !s.ok()) return s;
+  }
+  return files_.Remove(directory);
 }
 
 }  // namespace orbitmq::store

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,7 +23,9 @@ namespace orbitmq::store {
 // executor; Find from any thread.
 class KeyIndex final {
  public:
-  KeyIndex(FileSystem& files, Clock& clock, Logger& log, const StoreOptions& options);
+  // `on_unreadable` gets the path of a file that Find cannot read. It must not block.
+  KeyIndex(FileSystem& files, Clock& clock, Logger& log, const StoreOptions& options,
+           std::function<void(const std::string& path)> on_unreadable);
 
   // Indexes a record's UNIQ_KEY, KEYS and tag. Ignores records below the end of the index; for the last
   // indexed record, adds only the missing entries. Returns kResourceExhausted or kIoError if a new file
@@ -47,7 +50,7 @@ class KeyIndex final {
     IndexHeader header;
   };
   Position position() const;
-  // Opens the files. Deletes a corrupt file and all later ones; the log scan rebuilds them.
+  // Opens the files. Deletes a corrupt or unreadable file and all later ones; the log scan rebuilds them.
   Status Load();
   // Rolls the index back to a checkpointed position. Returns false if the files do not match it. After a
   // crash it rebuilds the slots from the entries, because pages written since may or may not be on disk.
@@ -65,6 +68,16 @@ class KeyIndex final {
   // Where a scan must begin to complete the index; nullopt without files.
   std::optional<LogOffset> end() const;
 
+  // --- repairs
+  // An index to which the records from its end() on must be added. It shares the files before `path`, and
+  // builds the others in a scratch directory, so that this one keeps serving. Threads: any.
+  Result<std::unique_ptr<KeyIndex>> BeginReplacement(const std::string& path) const;
+  // Takes over the files of a replacement that has caught up and is synced. After an error, only recovery can
+  // complete the index. Threads: the dispatch executor.
+  Status Adopt(KeyIndex& replacement);
+  // Deletes what an unfinished replacement has built.
+  Status DiscardReplacement() const;
+
  private:
   using Files = std::vector<std::shared_ptr<IndexFile>>;
   std::shared_ptr<const Files> all() const;
@@ -77,9 +90,11 @@ class KeyIndex final {
   FileSystem& files_;
   Clock& clock_;
   Logger& log_;
-  const std::string directory_;
+  const StoreOptions& options_;
+  const std::function<void(const std::string&)> on_unreadable_;
+  std::string directory_;      // Where new files are created.
+  std::string replaces_from_;  // In a replacement, the path of the first file that it does not share.
   const IndexShape shape_;
-  const bool enabled_;
   std::shared_ptr<IndexFile> active_;  // The file that received the last key; null if Put must look it up.
   // The record of the newest entry, and how many entries it has so far. Some may be missing, because the next
   // file could not be created or was lost in a crash.

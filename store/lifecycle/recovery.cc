@@ -376,11 +376,8 @@ Status Recovery::StartFromFiles() {
     if (Status s = deps_.index.RebuildNewest(index_time_ms); !s.ok()) return s;
   }
   LogOffset complete = queue_lost_ ? LogOffset{0} : std::min(queues_end, *synced_below);
-  if (deps_.options.index_enabled && !out_.report.clean_shutdown) {
-    complete = std::min(complete, deps_.index.end().value_or(LogOffset{0}));
-  } else if (deps_.options.index_enabled && !deps_.index.end()) {
-    complete = {0};
-  }
+  // Also after a clean shutdown, because Load may have dropped the newest files.
+  if (deps_.options.index_enabled) complete = std::min(complete, deps_.index.end().value_or(LogOffset{0}));
   const auto segments = deps_.commit_log.segments();
   scan_begin_ = segments->empty() ? LogOffset{0} : segments->front()->begin();
   for (const auto& segment : *segments) {

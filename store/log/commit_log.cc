@@ -2,7 +2,6 @@
 #include "store/log/commit_log.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "common/base/check.h"
 #include "common/base/injected_bug.h"
@@ -11,8 +10,6 @@
 
 namespace orbitmq::store {
 namespace {
-
-constexpr std::string_view kScratchSuffix = ".cut";
 
 std::string WithoutTrailingSlash(std::string directory) {
   while (directory.size() > 1 && directory.back() == '/') directory.pop_back();
@@ -61,7 +58,6 @@ Status CommitLog::Load() {
   if (!files_.Exists(directory_)) return {};
   auto listed = files_.List(directory_);
   if (!listed.ok()) return listed.status();
-  if (Status s = RemoveScratch(*listed); !s.ok()) return s;
   std::vector<DirEntry> entries;
   for (DirEntry& entry : *listed) {
     if (!entry.is_directory && ParseOffsetFileName(entry.name)) entries.push_back(std::move(entry));
@@ -84,54 +80,6 @@ Status CommitLog::Load() {
   }
   Publish(std::move(segments));
   return {};
-}
-
-// Removes the scratch files of a truncation that a crash interrupted.
-Status CommitLog::RemoveScratch(const std::vector<DirEntry>& listed) {
-  std::vector<std::string> paths;
-  if (files_.Exists(ScratchPathOutsideLog())) paths.push_back(ScratchPathOutsideLog());
-  for (const DirEntry& entry : listed) {
-    if (!entry.is_directory && entry.name.ends_with(kScratchSuffix)) {
-      paths.push_back(directory_ + "/" + entry.name);
-    }
-  }
-  for (const std::string& path : paths) {
-    log_.Warn("removing a scratch file left by a crash during log truncation", {{"file", path}});
-    if (Status s = files_.Remove(path); !s.ok()) return s;
-  }
-  return {};
-}
-
-std::string CommitLog::ScratchPathOutsideLog() const { return StrCat(directory_, kScratchSuffix); }
-
-std::string CommitLog::ScratchPathInsideLog(const SegmentFile& segment) {
-  return StrCat(segment.path(), kScratchSuffix);
-}
-
-// Apache's brokers fail to start if the log directory contains any other file (MappedFileQueue.load), so the
-// scratch file is created next to the directory. It goes inside only if it cannot be created outside or
-// renamed from there, because the directory is a mount point or its parent is not writable.
-Result<SegmentFile::PrefixCopy> CommitLog::CopyBelow(const SegmentFile& segment, LogOffset end) {
-  auto copy = segment.CopyBelow(files_, end, ScratchPathOutsideLog());
-  if (copy.ok() || copy.status().fatal()) return copy;
-  WarnScratchInside(copy.status());
-  return segment.CopyBelow(files_, end, ScratchPathInsideLog(segment));
-}
-
-Result<std::shared_ptr<SegmentFile>> CommitLog::Replace(const SegmentFile& segment, LogOffset end,
-                                                        SegmentFile::PrefixCopy copy) {
-  const bool inside = copy.path == ScratchPathInsideLog(segment);
-  auto replacement = segment.ReplaceWith(files_, std::move(copy));
-  if (replacement.ok() || inside) return replacement;
-  WarnScratchInside(replacement.status());
-  auto again = segment.CopyBelow(files_, end, ScratchPathInsideLog(segment));
-  if (!again.ok()) return again.status();
-  return segment.ReplaceWith(files_, *std::move(again));
-}
-
-void CommitLog::WarnScratchInside(const Status& why) {
-  log_.Warn("cannot use a scratch file next to the log directory; using one inside it",
-            {{"directory", directory_}, {"error", why.ToString()}});
 }
 
 Status CommitLog::Rewrite(LogOffset from, LogOffset to) {
@@ -305,28 +253,12 @@ Status CommitLog::Truncate(LogOffset end) {
   while (keep < all->size() && (*all)[keep]->begin() < end) ++keep;
   // If `end` is the start of the first segment, that segment is kept and emptied.
   keep = std::max<size_t>(keep, 1);
-  const SegmentFile& last = *(*all)[keep - 1];
-  std::optional<SegmentFile::PrefixCopy> replacement;
-  if (last.end() > end) {
-    // Copy before changing the log, because the copy fails if the disk is full.
-    auto copy = CopyBelow(last, end);
-    if (!copy.ok()) return copy.status();
-    replacement = *std::move(copy);
-  }
+  SegmentFile& last = *(*all)[keep - 1];
+  const LogOffset written = std::min(appended(), last.end());
   LowerWatermarksTo(end);
   Status s = RemoveFrom(keep);
-  if (s.ok() && replacement) s = ReplaceLastSegment(last, end, *std::move(replacement));
+  if (s.ok() && written > end) s = last.Erase(end, written);
   return s.WithFatal();
-}
-
-Status CommitLog::ReplaceLastSegment(const SegmentFile& last, LogOffset end, SegmentFile::PrefixCopy copy) {
-  auto replacement = Replace(last, end, std::move(copy));
-  if (!replacement.ok()) return replacement.status();
-  if (Status s = files_.SyncDirectory(directory_); !s.ok()) return s;
-  Segments kept = *segments();
-  kept.back() = *std::move(replacement);
-  Publish(std::move(kept));
-  return {};
 }
 
 // Empties the first segment and removes it only after the new one exists, so that there is always at least

@@ -95,8 +95,8 @@ class CommitLog final {
 
   // --- the disk executor, while writes, syncs and dispatch are paused
   // Durably truncates the log at `end`, which must be within the log. Deletes the later segments, newest
-  // first, and replaces the segment that contains `end` with a shortened copy, so that bytes held by readers
-  // stay valid. A non-fatal() error changes nothing. After a fatal() one, watermarks and files may disagree.
+  // first, and erases the rest of the one that contains `end`. Bytes held by readers stay valid. Errors are
+  // fatal(), because watermarks and files may then disagree.
   Status Truncate(LogOffset end);
   // Discards all segments and continues with an empty one at `begin`. Errors as for Truncate.
   Status ResetTo(LogOffset begin);
@@ -141,14 +141,6 @@ class CommitLog final {
   Status RemoveFrom(size_t first);
   void LowerWatermarksTo(LogOffset end);
   Result<std::shared_ptr<SegmentFile>> OpenSegment(const DirEntry& entry, bool last);
-  Status RemoveScratch(const std::vector<DirEntry>& listed);
-  std::string ScratchPathOutsideLog() const;
-  static std::string ScratchPathInsideLog(const SegmentFile& segment);
-  void WarnScratchInside(const Status& why);
-  Result<SegmentFile::PrefixCopy> CopyBelow(const SegmentFile& segment, LogOffset end);
-  Result<std::shared_ptr<SegmentFile>> Replace(const SegmentFile& segment, LogOffset end,
-                                               SegmentFile::PrefixCopy copy);
-  Status ReplaceLastSegment(const SegmentFile& last, LogOffset end, SegmentFile::PrefixCopy copy);
 
   FileSystem& files_;
   Logger& log_;

@@ -80,13 +80,15 @@ Status SegmentFile::WriteSparse(LogOffset at, std::string_view bytes) {
 }
 
 Result<std::shared_ptr<const Mapping>> SegmentFile::GetMapping() {
-  // The only system call made under a leaf lock. It happens once per segment, and a duplicate mapping would
-  // cost more.
+  // A system call under a leaf lock: it happens once per segment, and a duplicate mapping would cost more.
   const MutexLock lock(mutex_);
   if (mapping_ == nullptr) {
-    auto mapped = file_->Map(static_cast<size_t>(bytes_), MapMode::kReadOnly);
+    auto mapped = file_->Map(static_cast<size_t>(bytes_));
     if (!mapped.ok()) return mapped.status();
-    mapping_ = *std::move(mapped);
+    const std::shared_ptr<Mapping> mapping = *std::move(mapped);
+    std::erase_if(mappings_, [](const auto& known) { return known.expired(); });
+    mappings_.push_back(mapping);
+    mapping_ = mapping;
   }
   return mapping_;
 }
@@ -117,9 +119,45 @@ Result<LogOffset> SegmentFile::SkipHole(LogOffset at) const {
 }
 
 Status SegmentFile::ClearFrom(LogOffset at) {
+  // On btrfs, a truncation within a block copies it, and so fails on a full disk.
+  constexpr int64_t kBlockBytes = 4096;
+  const LogOffset block_end =
+      std::min(end(), begin_ + (at - begin_ + kBlockBytes - 1) / kBlockBytes * kBlockBytes);
+  std::string rest(static_cast<size_t>(block_end - at), '\0');
+  if (Read(at, rest).ok() && rest.find_first_not_of('\0') == std::string::npos) at = block_end;
   if (Status s = file_->Truncate(static_cast<uint64_t>(at - begin_)); !s.ok()) return s;
   if (Status s = file_->Truncate(static_cast<uint64_t>(bytes_)); !s.ok()) return s;
   return file_->Sync();
+}
+
+Status SegmentFile::Erase(LogOffset from, LogOffset to) {
+  {
+    // Held until the bytes are gone, so that no reader pins them in between.
+    const MutexLock lock(mutex_);
+    mapping_.reset();
+    const auto offset = static_cast<size_t>(from - begin_);
+    for (const std::weak_ptr<Mapping>& known : mappings_) {
+      const std::shared_ptr<Mapping> held = known.lock();
+      if (Status s = held ? held->Detach(offset, static_cast<size_t>(to - from)) : Status(); !s.ok())
+        return s;
+    }
+    Status erased = file_->PunchHole(offset, static_cast<uint64_t>(end() - from));
+    if (erased.code() == StatusCode::kNotSupported) erased = WriteZeros(from, to);
+    if (!erased.ok()) return erased;
+  }
+  return Sync();
+}
+
+// Backwards, so that a kill leaves what recovery takes for an interrupted append.
+Status SegmentFile::WriteZeros(LogOffset from, LogOffset to) {
+  const std::string zeros(kCopyBytes, '\0');
+  while (to > from) {
+    const LogOffset at = std::max(from, begin_ + (to - begin_ - 1) / std::ssize(zeros) * std::ssize(zeros));
+    const std::string_view pieces[] = {std::string_view(zeros).substr(0, static_cast<size_t>(to - at))};
+    if (Status s = Write(at, pieces); !s.ok()) return s;
+    to = at;
+  }
+  return {};
 }
 
 Status SegmentFile::CopyInto(File& file, LogOffset from, LogOffset to) const {
@@ -135,25 +173,6 @@ Status SegmentFile::CopyInto(File& file, LogOffset from, LogOffset to) const {
   }
   Status synced = file.Sync();
   return synced.ok() ? synced : synced.WithFatal();
-}
-
-Result<SegmentFile::PrefixCopy> SegmentFile::CopyBelow(FileSystem& files, LogOffset end,
-                                                       const std::string& scratch) const {
-  auto file = files.Open(scratch, OpenMode::kCreate);
-  if (!file.ok()) return file.status();
-  if (Status s = CopyInto(**file, begin_, end); !s.ok()) {
-    (void)files.Remove(scratch);
-    return s;
-  }
-  return PrefixCopy{*std::move(file), scratch};
-}
-
-Result<std::shared_ptr<SegmentFile>> SegmentFile::ReplaceWith(FileSystem& files, PrefixCopy prefix) const {
-  if (Status s = files.Rename(prefix.path, path_); !s.ok()) {
-    (void)files.Remove(prefix.path);
-    return s;
-  }
-  return std::make_shared<SegmentFile>(std::move(prefix.file), path_, begin_, bytes_);
 }
 
 }  // namespace orbitmq::store

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/bytes.h"
 #include "common/base/ids.h"
@@ -23,7 +24,7 @@ std::optional<int64_t> ParseOffsetFileName(std::string_view name);
 // One file of the CommitLog, covering a fixed-size range of log offsets. It is written with positioned
 // vectored writes, so that a full disk causes an error code and never a signal. Pin reads through one shared
 // read-only mapping, which is created on first use and kept until Unmap. Bytes held by readers stay valid
-// after Unmap and after the file is deleted.
+// after Unmap, after Erase and after the file is deleted.
 //
 // Threads: any, except that concurrent writes must not overlap.
 class SegmentFile final {
@@ -65,22 +66,15 @@ class SegmentFile final {
   // Durably zeroes everything from `at`, so that a stale record can never follow a new one. Recovery only:
   // the file must not be mapped.
   Status ClearFrom(LogOffset at);
-  // A durable copy of this file up to some offset, zero-padded to the full size.
-  struct PrefixCopy {
-    std::unique_ptr<File> file;
-    std::string path;
-  };
-  // Copies the bytes below `end` to the path `scratch`. A crash may leave the file behind; an error does not.
-  Result<PrefixCopy> CopyBelow(FileSystem& files, LogOffset end, const std::string& scratch) const;
-  // Renames the copy over this file and returns it as a segment. The rename is durable once the directory is
-  // synced. Readers of this object keep the old bytes. On error, this file is unchanged and the copy is
-  // removed.
-  Result<std::shared_ptr<SegmentFile>> ReplaceWith(FileSystem& files, PrefixCopy prefix) const;
+  // Durably zeroes [from, to), after which the file has only zeros. The work is proportional to that range,
+  // and the file keeps its size. A kill in between leaves a prefix of the range.
+  Status Erase(LogOffset from, LogOffset to);
   // Durably copies [from, to) to the same positions in `file`, which is zero-padded to this file's size.
   Status CopyInto(File& file, LogOffset from, LogOffset to) const;
 
  private:
   Result<std::shared_ptr<const Mapping>> GetMapping();
+  Status WriteZeros(LogOffset from, LogOffset to);
 
   std::unique_ptr<File> file_;
   const std::string path_;
@@ -88,6 +82,8 @@ class SegmentFile final {
   const int64_t bytes_;
   Mutex mutex_;
   std::shared_ptr<const Mapping> mapping_ ORBITMQ_GUARDED_BY(mutex_);
+  // Every mapping that shows the file, including those that only readers hold since Unmap.
+  std::vector<std::weak_ptr<Mapping>> mappings_ ORBITMQ_GUARDED_BY(mutex_);
 };
 
 // Passes the hint to each segment that overlaps [from, to).

@@ -14,6 +14,11 @@ constexpr Duration kCorruptionRecheckInterval = std::chrono::seconds(2);
 constexpr Duration kQueueRepairRetryDelay = std::chrono::minutes(1);
 constexpr Duration kFutileQueueRepairRetryDelay = std::chrono::hours(6);
 
+Status AddToIndex(KeyIndex& index, const MessageView& record) {
+  if (Status s = index.Put(record, PackedPropertiesOf(record)); !s.ok()) return s;
+  return index.WriteOut(IndexFile::WriteMode::kIfBufferFull);
+}
+
 }  // namespace
 
 RecordWalk Repairer::NewWalk(LogOffset from, LogOffset to) const {
@@ -214,6 +219,73 @@ Status Repairer::WriteUnits(const QueueRebuild& rebuild, uint64_t generation) {
   Status written = rebuild.Write(unsynced);
   deps_.dispatcher.AddUnsyncedFiles(std::move(unsynced));
   return written;
+}
+
+// --- the key index
+
+void Repairer::OnIndexUnreadable(const std::string& path) {
+  (void)deps_.disk_executor.Post([this, path] {
+    if (deps_.env.clock().Monotonic() < next_index_repair_) return;
+    next_index_repair_ = kNever;
+    deps_.env.log().Warn("cannot read an index file; rebuilding it and all newer ones", {{"file", path}});
+    Spawn(deps_.disk_executor, lifetime_.token(), RepairIndex(path), [this](Result<Done> repaired) {
+      if (repaired.status().code() == StatusCode::kCancelled) return;
+      next_index_repair_ = deps_.env.clock().Monotonic() + kQueueRepairRetryDelay;
+      (void)deps_.index.DiscardReplacement();
+      if (repaired.ok()) return;
+      deps_.env.log().Error("cannot rebuild the key index from the log",
+                            {{"error", repaired.status().text()}});
+    });
+  });
+}
+
+Async<Done> Repairer::RepairIndex(std::string path) {
+  const uint64_t generation = deps_.generation();
+  auto begun = deps_.index.BeginReplacement(path);
+  if (!begun.ok()) co_return begun.status();
+  const std::shared_ptr<KeyIndex> replacement = *std::move(begun);
+  LogOffset from = replacement->end().value_or(LogOffset{0});
+  const Visitor add = [&replacement](const MessageView& record) -> Result<Progress> {
+    if (Status s = AddToIndex(*replacement, record); !s.ok()) return s;
+    return Progress::kMore;
+  };
+  // A segment at a time, because retention may delete the next one meanwhile.
+  do {
+    from = std::max(from, deps_.commit_log.min());
+    const auto segment = deps_.commit_log.Find(from);
+    const LogOffset to = std::min(deps_.commit_log.dispatched(), segment ? segment->end() : from);
+    if (to <= from) break;
+    Async<Progress> walk = Walk(from, to, add);
+    const Result<Progress> walked = co_await walk;
+    if (!walked.ok() && from >= deps_.commit_log.min()) co_return walked.status();
+    from = to;
+  } while (deps_.commit_log.dispatched() - from > kWalkedBytesPerStep);
+  // Dispatch waits for the rest, so leave little to sync.
+  if (Status s = replacement->Sync(); !s.ok()) co_return s;
+  const Result<Done> adopted = co_await Await<Done>([&](auto done) {
+    (void)deps_.dispatch_executor.Post(
+        [this, replacement, from, generation, done = std::move(done)]() mutable {
+          done(ToResult(AdoptIndex(*replacement, from, generation)));
+        });
+  });
+  if (adopted.ok())
+    Record(RepairKind::kQueue, StrCat("rebuilt the key index from ", FileNameOf(path), " on"));
+  co_return adopted;
+}
+
+// Runs on the dispatch executor, so that no record is indexed in the meantime.
+Status Repairer::AdoptIndex(KeyIndex& replacement, LogOffset from, uint64_t generation) {
+  if (deps_.generation() != generation || deps_.write_state.closing() || deps_.write_state.failed())
+    return {StatusCode::kFailedPrecondition, "the log was truncated, or the store has stopped"};
+  RecordWalk walk = NewWalk(from, deps_.commit_log.dispatched());
+  for (Result<bool> more = walk.Next(); !more.ok() || *more; more = walk.Next()) {
+    if (Status s = more.ok() ? AddToIndex(replacement, walk.record()) : more.status(); !s.ok()) return s;
+  }
+  if (Status s = replacement.WriteOut(IndexFile::WriteMode::kAll); !s.ok()) return s;
+  if (Status s = replacement.Sync(); !s.ok()) return s;
+  Status adopted = deps_.index.Adopt(replacement);
+  if (!adopted.ok()) deps_.write_state.Fail(adopted);
+  return adopted;
 }
 
 }  // namespace orbitmq::store

@@ -37,6 +37,7 @@ class Repairer final : public SelfRepair {
     Executor& dispatch_executor;
     CommitLog& commit_log;
     const QueueTable& queues;
+    KeyIndex& index;
     Dispatcher& dispatcher;
     StoreReader& reader;
     RepairHistory& history;
@@ -51,6 +52,8 @@ class Repairer final : public SelfRepair {
   void Start();
   // Call it repeatedly while the message is unreadable.
   void OnUnreadable(const QueueKey& queue, QueueOffset at);
+  // Rebuilds that file of the key index and all later ones from the log. Threads: any.
+  void OnIndexUnreadable(const std::string& path);
   // For MessageStore::readable. Threads: any.
   Status log_health() const;
 
@@ -72,6 +75,8 @@ class Repairer final : public SelfRepair {
   Async<Done> CheckRange(LogOffset from, LogOffset to);
   Async<Done> RepairQueue(std::shared_ptr<ConsumeQueue> queue, QueueOffset at);
   Status WriteUnits(const QueueRebuild& rebuild, uint64_t generation);
+  Async<Done> RepairIndex(std::string path);
+  Status AdoptIndex(KeyIndex& replacement, LogOffset from, uint64_t generation);
   Status Overwrite(const ReplicaChunk& chunk);
   void SetCorruption(std::optional<Corruption> corruption);
   void Recheck();
@@ -82,6 +87,7 @@ class Repairer final : public SelfRepair {
   // The last message for which a repair did not help. Another attempt may read the entire log.
   std::optional<std::pair<QueueKey, QueueOffset>> attempted_;
   MonoTime next_attempt_{};
+  MonoTime next_index_repair_{};  // kNever during one.
   Timer recheck_;
   mutable Mutex mutex_;
   std::optional<Corruption> corruption_ ORBITMQ_GUARDED_BY(mutex_);

@@ -7,7 +7,7 @@ target_link_libraries(orbitmq_temp_directory PUBLIC orbitmq_flags orbitmq_common
 add_library(orbitmq_syscall_faults STATIC syscall_faults.cc)
 target_link_libraries(orbitmq_syscall_faults PUBLIC orbitmq_flags orbitmq_common)
 foreach(call openat fstat stat fstatat pread pwritev fdatasync fsync syncfs ftruncate fallocate lseek mmap
-    msync unlinkat renameat mkdirat readdir statvfs fcntl)
+    unlinkat renameat mkdirat readdir statvfs fcntl)
   target_link_options(orbitmq_syscall_faults INTERFACE "LINKER:--wrap=${call}")
 endforeach()
 
@@ -46,6 +46,7 @@ orbitmq_test(
     metrics/metrics_test.cc
     process/cpu_quota_test.cc
     process/file_logger_test.cc
+    process/mapping_faults_test.cc
     process/serving_test.cc
   DEPS common process golden temp_directory
   LABEL unit asan tsan)

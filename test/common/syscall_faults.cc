@@ -56,9 +56,9 @@ std::optional<int> SyscallFaults::Error(const char* name) {
 }
 
 bool SyscallFaults::MayBeInterrupted(std::string_view name) {
-  static constexpr std::string_view kNames[] = {"open",      "pread", "pwritev", "fdatasync",
-                                                "fsync",     "msync", "syncfs",  "ftruncate",
-                                                "fallocate", "lseek", "fcntl",   "statvfs"};
+  static constexpr std::string_view kNames[] = {"open",  "pread",  "pwritev",   "fdatasync",
+                                                "fsync", "syncfs", "ftruncate", "fallocate",
+                                                "lseek", "fcntl",  "statvfs"};
   return std::find(std::begin(kNames), std::end(kNames), name) != std::end(kNames);
 }
 
@@ -85,7 +85,6 @@ int __real_ftruncate(int fd, off_t size);
 int __real_fallocate(int fd, int mode, off_t offset, off_t size);
 off_t __real_lseek(int fd, off_t offset, int whence);
 void* __real_mmap(void* address, size_t size, int protection, int flags, int fd, off_t offset);
-int __real_msync(void* address, size_t size, int flags);
 int __real_unlinkat(int fd, const char* path, int flags);
 int __real_renameat(int from_fd, const char* from, int to_fd, const char* to);
 int __real_mkdirat(int fd, const char* path, mode_t mode);
@@ -142,9 +141,6 @@ off_t __wrap_lseek(int fd, off_t offset, int whence) {
 void* __wrap_mmap(void* address, size_t size, int protection, int flags, int fd, off_t offset) {
   return orbitmq::Fails("mmap") ? reinterpret_cast<void*>(-1)
                                 : __real_mmap(address, size, protection, flags, fd, offset);
-}
-int __wrap_msync(void* address, size_t size, int flags) {
-  return orbitmq::Fails("msync") ? -1 : __real_msync(address, size, flags);
 }
 int __wrap_unlinkat(int fd, const char* path, int flags) {
   return orbitmq::Fails(flags == AT_REMOVEDIR ? "rmdir" : "unlink") ? -1 : __real_unlinkat(fd, path, flags);

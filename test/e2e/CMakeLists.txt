@@ -16,11 +16,20 @@ orbitmq_script_test(NAME e2e_full_disk LABEL e2e-long OWN_NETWORK
 
 orbitmq_script_test(NAME e2e_exhausted_disk LABEL e2e-long OWN_NETWORK TIMEOUT 300
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/exhausted_disk.py" $<TARGET_FILE:mqnamesrv>
-    $<TARGET_FILE:mqbroker>
+    $<TARGET_FILE:mqbroker> tmpfs
   TARGETS mqnamesrv mqbroker)
+foreach(file_system IN ITEMS xfs btrfs)
+  orbitmq_script_test(NAME e2e_exhausted_${file_system} LABEL more-faults OWN_NETWORK TIMEOUT 400
+    COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/exhausted_disk.py" $<TARGET_FILE:mqnamesrv>
+      $<TARGET_FILE:mqbroker> ${file_system}
+    TARGETS mqnamesrv mqbroker)
+endforeach()
 
 orbitmq_script_test(NAME e2e_default_faults LABEL e2e-long OWN_NETWORK TIMEOUT 600
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/default_faults.py" $<TARGET_FILE:mqbroker>
+  TARGETS mqbroker)
+orbitmq_script_test(NAME e2e_default_faults_xfs LABEL more-faults OWN_NETWORK TIMEOUT 600
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/default_faults.py" $<TARGET_FILE:mqbroker> 1 1 xfs
   TARGETS mqbroker)
 
 # Repeated kill -9 under load; each cycle counts as a test case.

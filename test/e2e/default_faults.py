@@ -3,7 +3,7 @@
 """A broker without any option keeps every acknowledged message through power cuts, kill -9 and a disk that
 another program fills (requires root).
 
-usage: default_faults.py MQBROKER [ROUNDS [SEED]]
+usage: default_faults.py MQBROKER [ROUNDS [SEED [FILE_SYSTEM]]]
 """
 
 import contextlib
@@ -30,7 +30,7 @@ class Campaign(Sandbox):
     def __init__(self, workdir, seed):
         super().__init__(workdir, (None, sys.argv[1], None))
         self.random = random.Random(seed)
-        self.disk = LoopDisk(f"{workdir}/disk", 16)
+        self.disk = LoopDisk(f"{workdir}/disk", 16, *sys.argv[4:5])
         self.numbers, self.acked, self.rejected = itertools.count(), set(), set()
         self.process = None
 

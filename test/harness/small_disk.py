@@ -26,6 +26,9 @@ class SmallDisk:
                     assert error.errno == errno.ENOSPC, f"the ballast: {error}"
                     break
 
+    def exhaust(self):
+        self.fill(0)
+
     def free(self):
         state = os.statvfs(self.path)
         return state.f_bavail * state.f_frsize

@@ -36,20 +36,16 @@ std::string Normalize(const std::string& path) {
 struct SimDisk::Inode {
   Image cached;
   Image durable;
-  std::set<size_t> dirty_pages;  // Written since the last sync, except through open mappings.
-  int writable_mappings = 0;
+  std::set<size_t> dirty_pages;  // Written since the last sync.
   int mappings = 0;
   bool size_dirty = false;
   bool evicted = false;
+  bool unreadable = false;
   int64_t modified_ms = 0;
 
   template <class F>
   void ForEachDirtyPage(F f) {
     const size_t pages = (std::max(cached.size(), durable.size()) + kPage - 1) / kPage;
-    if (writable_mappings > 0) {
-      for (size_t p = 0; p < pages; ++p) f(p);
-      return;
-    }
     for (const size_t p : dirty_pages) {
       if (p < pages) f(p);
     }
@@ -82,23 +78,20 @@ struct SimDisk::View {
 
 class SimMapping final : public Mapping {
  public:
-  SimMapping(std::shared_ptr<SimDisk::Inode> inode, size_t size, MapMode mode)
-      : inode_(std::move(inode)), owner_(inode_->cached.owner()), size_(size), mode_(mode) {
+  SimMapping(std::shared_ptr<SimDisk::Inode> inode, size_t size)
+      : inode_(std::move(inode)), owner_(inode_->cached.owner()), size_(size) {
     ++inode_->mappings;
-    if (mode_ == MapMode::kReadWrite) ++inode_->writable_mappings;
   }
-  ~SimMapping() override {
-    --inode_->mappings;
-    if (mode_ == MapMode::kReadWrite) {
-      --inode_->writable_mappings;
-      for (size_t p = 0; p * kPage < size_; ++p) inode_->dirty_pages.insert(p);
-    }
-  }
-  char* data() const override { return owner_.get(); }
+  ~SimMapping() override { --inode_->mappings; }
+  const char* data() const override { return owner_.get(); }
   size_t size() const override { return size_; }
   bool Resident(size_t, size_t) const override { return !inode_->evicted; }
-  Status Sync(size_t offset, size_t count) override {
-    inode_->CopyToDurable(offset / kPage * kPage, (offset % kPage) + count);
+  // The file moves instead, which detaches more than the range.
+  Status Detach(size_t, size_t) override {
+    if (owner_ != inode_->cached.owner()) return {};
+    Image moved;
+    moved.CopyFrom(inode_->cached);
+    inode_->cached = std::move(moved);
     return {};
   }
 
@@ -106,7 +99,6 @@ class SimMapping final : public Mapping {
   std::shared_ptr<SimDisk::Inode> inode_;
   std::shared_ptr<char[]> owner_;
   size_t size_;
-  MapMode mode_;
 };
 
 class SimFile final : public File {
@@ -118,7 +110,8 @@ class SimFile final : public File {
   Result<size_t> ReadAt(uint64_t offset, std::span<char> buffer) override {
     if (Status s = view_->Check("read", path_); !s.ok()) return s;
     if (const int64_t extra = view_->disk->read_extra_.count(); extra > 0) view_->simulate_work(extra);
-    if (view_->disk->failing_reads_) return Status(StatusCode::kIoError, "read " + path_ + ": EIO");
+    if (view_->disk->failing_reads_ || inode_->unreadable)
+      return Status(StatusCode::kIoError, "read " + path_ + ": EIO");
     if (offset >= inode_->cached.size()) return size_t{0};
     const size_t count = std::min(buffer.size(), inode_->cached.size() - static_cast<size_t>(offset));
     std::memcpy(buffer.data(), inode_->cached.data() + offset, count);
@@ -181,11 +174,6 @@ class SimFile final : public File {
     return {};
   }
 
-  Status Allocate(uint64_t size) override {
-    if (Status s = Writable("fallocate"); !s.ok()) return s;
-    return Grow(static_cast<size_t>(size));
-  }
-
   void Advise(uint64_t offset, uint64_t count, Access access) override {
     view_->disk->hints_.push_back({path_, offset, count, access});
   }
@@ -198,12 +186,12 @@ class SimFile final : public File {
     return std::optional<uint64_t>();
   }
 
-  Result<std::unique_ptr<Mapping>> Map(size_t size, MapMode mode) override {
+  Result<std::unique_ptr<Mapping>> Map(size_t size) override {
     if (Status s = view_->Check("mmap", path_); !s.ok()) return s;
     if (size > inode_->cached.size() || size == 0) {
       return Status(StatusCode::kInvalidArgument, "mmap " + path_ + ": beyond the end of the file");
     }
-    return std::unique_ptr<Mapping>(std::make_unique<SimMapping>(inode_, size, mode));
+    return std::unique_ptr<Mapping>(std::make_unique<SimMapping>(inode_, size));
   }
 
  private:
@@ -501,6 +489,8 @@ void SimDisk::FlipBit(const std::string& raw, uint64_t offset, int bit) {
   if (offset < it->second->cached.size()) it->second->cached.data()[offset] ^= mask;
   if (offset < it->second->durable.size()) it->second->durable.data()[offset] ^= mask;
 }
+
+void SimDisk::MakeUnreadable(const std::string& path) { names_.at(Normalize(path))->unreadable = true; }
 
 void SimDisk::EvictPages() {
   for (const auto& [path, inode] : names_) inode->evicted = true;

@@ -32,7 +32,7 @@ namespace orbitmq::sim {
 //  - FailReads: reads that do not use a mapping fail with EIO.
 //  - FailSyncs: fdatasync returns EIO and, as on Linux, the pages may or may not have been written. They stay
 //    readable, but a later sync skips them unless they are written again.
-//  - SetSpaceLimit: writes and allocations past the limit return kResourceExhausted.
+//  - SetSpaceLimit: writes past the limit return kResourceExhausted.
 //  - FlipBit: corrupts a durable page. For tests of scanners; the checkers of a live broker do not allow it.
 //
 // Threads: the simulator's.
@@ -76,6 +76,8 @@ class SimDisk final {
   void Mount(const std::string& directory, uint64_t bytes) { mounts_[directory] = bytes; }
   // Evicts all existing files from the page cache.
   void EvictPages();
+  // Makes every read of this file fail until it is replaced, as a bad sector would.
+  void MakeUnreadable(const std::string& path);
   // Flips one bit at `offset` of both images.
   void FlipBit(const std::string& path, uint64_t offset, int bit);
   // Copies the volatile image of another disk and makes it durable. Used to inspect the files of a dead
@@ -94,7 +96,7 @@ class SimDisk final {
   };
   const std::vector<Hint>& hints() const { return hints_; }
 
-  // A disk modification, reported after it is applied. Writes through mappings are not reported.
+  // A disk modification, reported after it is applied.
   struct Operation {
     enum class Kind : uint8_t { kWrite, kSync, kTruncate, kCreate, kRemove, kRename, kSyncNames };
     Kind kind;

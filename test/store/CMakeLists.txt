@@ -27,6 +27,7 @@ orbitmq_test(NAME store_test
     store_model_test.cc
     store_parts_test.cc
     index/key_query_test.cc
+    index/unreadable_index_test.cc
     lifecycle/corrupt_tail_test.cc
     lifecycle/deletion_rules_test.cc
     lifecycle/disk_state_test.cc

@@ -40,23 +40,6 @@ Status Count(FaultyFiles::Plan& plan, std::string_view operation, const std::str
   return needs == Needs::kSync ? failed.WithFatal() : failed;
 }
 
-class FaultyMapping final : public Mapping {
- public:
-  FaultyMapping(std::unique_ptr<Mapping> inner, std::shared_ptr<FaultyFiles::Plan> plan, std::string path)
-      : inner_(std::move(inner)), plan_(std::move(plan)), path_(std::move(path)) {}
-  char* data() const override { return inner_->data(); }
-  size_t size() const override { return inner_->size(); }
-  Status Sync(size_t offset, size_t count) override {
-    if (Status s = Count(*plan_, "msync", path_, Needs::kSync); !s.ok()) return s;
-    return inner_->Sync(offset, count);
-  }
-
- private:
-  std::unique_ptr<Mapping> inner_;
-  std::shared_ptr<FaultyFiles::Plan> plan_;
-  std::string path_;
-};
-
 class FaultyFile final : public File {
  public:
   FaultyFile(std::unique_ptr<File> inner, std::shared_ptr<FaultyFiles::Plan> plan, std::string path)
@@ -100,11 +83,9 @@ class FaultyFile final : public File {
     if (Status s = Count(*plan_, "fallocate", path_, Needs::kSpace); !s.ok()) return s;
     return inner_->Allocate(size);
   }
-  Result<std::unique_ptr<Mapping>> Map(size_t size, MapMode mode) override {
+  Result<std::unique_ptr<Mapping>> Map(size_t size) override {
     if (Status s = Count(*plan_, "mmap", path_, Needs::kNothing); !s.ok()) return s;
-    auto mapped = inner_->Map(size, mode);
-    if (!mapped.ok()) return mapped;
-    return std::unique_ptr<Mapping>(std::make_unique<FaultyMapping>(*std::move(mapped), plan_, path_));
+    return inner_->Map(size);
   }
   void Advise(uint64_t offset, uint64_t count, Access access) override {
     inner_->Advise(offset, count, access);

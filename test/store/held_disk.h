@@ -64,7 +64,7 @@ class HeldFile final : public File {
   Result<uint64_t> Size() override { return file_->Size(); }
   Status Truncate(uint64_t size) override { return file_->Truncate(size); }
   Status Allocate(uint64_t size) override { return file_->Allocate(size); }
-  Result<std::unique_ptr<Mapping>> Map(size_t size, MapMode mode) override { return file_->Map(size, mode); }
+  Result<std::unique_ptr<Mapping>> Map(size_t size) override { return file_->Map(size); }
 
  private:
   const std::unique_ptr<File> file_;

@@ -100,7 +100,7 @@ void IoErrorRun::CheckWritesResume() {
   plan_->fault.at = 0;
   // A failed sync stops the store permanently. After any other error it waits for space.
   if (plan_->first_failure_was_sync || plan_->failure_counts.contains("fdatasync") ||
-      plan_->failure_counts.contains("msync") || plan_->failure_counts.contains("fsync"))
+      plan_->failure_counts.contains("fsync"))
     return;
   harness_->RunFor(kResumeTimeout);
   const size_t before = history_.sent().size();

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Kills a follower while it truncates its log. Both OrbitMQ and Apache's broker must be able to open the
 // directory afterwards.
-#include <algorithm>
-
 #include "store/log/segment_file.h"
 #include "test/store/log_shipping.h"
 
@@ -57,21 +55,14 @@ class ResyncKillTest : public testing::Test {
   static std::string Directory(const StoreOptions& options) {
     return options.commit_log_dir.empty() ? options.root + "/commitlog" : options.commit_log_dir;
   }
-  static bool HasScratch(sim::SimDisk& disk) {
-    const auto files = disk.Files();
-    return std::any_of(files.begin(), files.end(), [](const auto& path) { return path.ends_with(".cut"); });
-  }
   // Opens a copy of the disk as a kill at this moment would leave it.
   void CheckKillImage() {
     StoreHarness killed(7);
     killed.options = follower_.options;
     killed.disk().CloneFrom(follower_.disk());
-    const bool scratch = HasScratch(killed.disk());
-    scratch_seen_ += scratch ? 1 : 0;
     killed.StartProcess();
     EXPECT_EQ(EntriesApacheRejects(killed.files(), killed.options), std::vector<std::string>());
     killed.Open();
-    EXPECT_FALSE(HasScratch(killed.disk()));
     const LogOffset end = killed.store().watermarks().appended;
     // Segments are removed one at a time, newest first.
     const bool between = end > truncate_at_ && end < end_ && end.value % killed.options.segment_bytes == 0;
@@ -85,7 +76,6 @@ class ResyncKillTest : public testing::Test {
   LogOffset end_;
   LogOffset truncate_at_;
   int killed_count_ = 0;
-  int scratch_seen_ = 0;
   int between_seen_ = 0;
 };
 
@@ -95,8 +85,45 @@ TEST_F(ResyncKillTest, KillDuringTruncation_BothBrokersCanOpenTheLog) {
   follower_.disk().SetObserver({});
   ASSERT_TRUE(outcome.ok()) << outcome.ToString();
   EXPECT_EQ(follower_.store().watermarks().appended, truncate_at_);
-  EXPECT_GE(scratch_seen_, 3) << "of " << killed_count_;
-  EXPECT_FALSE(HasScratch(follower_.disk()));
+  EXPECT_GE(killed_count_, 3);
+}
+
+TEST_F(ResyncKillTest, Truncation_WritesWhatItDrops_AndReadersKeepTheirBytes) {
+  follower_.RunFor(std::chrono::seconds(10));
+  const LogOffset last = *follower_.store().replication().FindRecordBeforeEnd(1);
+  const Bytes held = *follower_.store().replication().ReadLog(last, 4096);
+  const std::string before(held.view());
+  uint64_t written_to_log = 0;
+  follower_.disk().SetObserver([&, total = follower_.disk().counters().bytes_written](
+                                   const sim::SimDisk::Operation& operation) mutable {
+    const uint64_t now = follower_.disk().counters().bytes_written;
+    if (operation.path.starts_with("/store/commitlog")) written_to_log += now - total;
+    total = now;
+  });
+  ASSERT_TRUE(TruncateTail().ok());
+  follower_.disk().SetObserver({});
+  EXPECT_EQ(written_to_log, static_cast<uint64_t>(end_ - truncate_at_));
+  EXPECT_EQ(held.view(), before);
+}
+
+TEST_F(ResyncKillTest, PowerLossDuringTruncation_KeepsAPrefix_AndAfterItNoTail) {
+  follower_.RunFor(std::chrono::seconds(10));
+  const auto end_after_power_loss = [this](uint64_t seed) {
+    StoreHarness restarted(seed);
+    restarted.options = follower_.options;
+    restarted.disk().CloneFrom(follower_.disk());
+    restarted.disk().Crash(seed % 2 == 0 ? sim::SimDisk::CrashMode::kSectors
+                                         : sim::SimDisk::CrashMode::kMixed);
+    const Status opened = restarted.TryOpen();
+    EXPECT_TRUE(opened.ok()) << opened.ToString();
+    return opened.ok() ? restarted.store().watermarks().appended : LogOffset{-1};
+  };
+  follower_.disk().SetObserver([&](const sim::SimDisk::Operation&) {
+    for (uint64_t seed = 1; seed <= 6; ++seed) EXPECT_GE(end_after_power_loss(seed), truncate_at_) << seed;
+  });
+  ASSERT_TRUE(TruncateTail(5000).ok());
+  follower_.disk().SetObserver({});
+  for (uint64_t seed = 1; seed <= 6; ++seed) EXPECT_EQ(end_after_power_loss(seed), truncate_at_) << seed;
 }
 
 TEST_F(ResyncKillTest, KillDuringMultiSegmentTruncation_LeavesNoGap) {
@@ -107,7 +134,6 @@ TEST_F(ResyncKillTest, KillDuringMultiSegmentTruncation_LeavesNoGap) {
   ASSERT_LT(truncate_at_.value, follower_.options.segment_bytes);
   EXPECT_EQ(follower_.store().watermarks().appended, truncate_at_);
   EXPECT_GE(between_seen_, 1) << "of " << killed_count_;
-  EXPECT_FALSE(HasScratch(follower_.disk()));
 }
 
 // A deposed master's last checkpoint is newer than the records that replace its truncated ones.
@@ -174,32 +200,6 @@ TEST_F(ResyncKillTest, TruncationDuringAnIncrementalCheckpoint_AFullOneFollows) 
   follower_.Open();
   EXPECT_EQ(follower_.store().recovery().bounds_source, BoundsSource::kCheckpoint);
   EXPECT_EQ(follower_.store().watermarks().appended, truncate_at_);
-}
-
-// Happens if the log directory is a mount point, or its parent belongs to another user.
-TEST_F(ResyncKillTest, ParentDirectoryNotWritable_StillTruncates) {
-  follower_.disk().DenyCreate("/store/commitlog.cut");
-  const Status outcome = TruncateTail();
-  ASSERT_TRUE(outcome.ok()) << outcome.ToString();
-  EXPECT_EQ(follower_.store().watermarks().appended, truncate_at_);
-  EXPECT_EQ(EntriesApacheRejects(follower_.files(), follower_.options), std::vector<std::string>());
-  follower_.Reopen();
-  EXPECT_EQ(follower_.store().watermarks().appended, truncate_at_);
-}
-
-// Earlier versions created the scratch file inside the log directory.
-TEST_F(ResyncKillTest, ScratchFileInLogDirectory_IsRemovedAtStartup) {
-  ASSERT_TRUE(follower_.Close().ok());
-  follower_.options.commit_log_dir = "/store/commitlog/";
-  follower_.StartProcess();
-  for (const char* path : {"/store/commitlog/00000000000000016384.cut", "/store/commitlog.cut"}) {
-    ASSERT_TRUE(follower_.files().Open(path, OpenMode::kCreate).ok());
-  }
-  follower_.Open();
-  EXPECT_FALSE(HasScratch(follower_.disk()));
-  EXPECT_EQ(follower_.store().watermarks().appended, end_);
-  const Status outcome = TruncateTail();
-  ASSERT_TRUE(outcome.ok()) << outcome.ToString();
 }
 
 }  // namespace

@@ -437,6 +437,7 @@ TEST_F(IndexFileTest, KilledBeforeWriteOut_OlderKeysOfTheSlotAreFound) {
   ASSERT_TRUE(file->WriteOut(IndexFile::WriteMode::kAll).ok());
   for (int64_t i = 6; i < 30; ++i)
     ASSERT_TRUE(file->Put(3 + static_cast<int32_t>(i) % 20, {i}, FromEpochMillis(1)));
+  ASSERT_TRUE(file->Sync().ok());
   const auto left = IndexFile::Open(files(), "/idx/20260101000000000", {10, 50});
   ASSERT_TRUE(left.ok()) << left.status().ToString();
   EXPECT_EQ(Find(**left, 3), (std::vector<int64_t>{4, 2, 0}));
@@ -444,6 +445,8 @@ TEST_F(IndexFileTest, KilledBeforeWriteOut_OlderKeysOfTheSlotAreFound) {
   EXPECT_EQ(Find(*file, 13), (std::vector<int64_t>{10, 5, 3, 1}));
   ASSERT_TRUE(file->WriteOut(IndexFile::WriteMode::kAll).ok());
   EXPECT_EQ(Find(*file, 13), (std::vector<int64_t>{10, 5, 3, 1}));
+  ASSERT_TRUE(file->Sync().ok());
+  EXPECT_EQ(Find(**IndexFile::Open(files(), "/idx/20260101000000000", {10, 50}), 13), Find(*file, 13));
 }
 
 TEST_F(IndexFileTest, Rebuild_DropsEntriesAddedAfterGivenHeader) {

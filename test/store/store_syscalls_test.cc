@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Runs a store on the real file system while every system call is interrupted or transfers only half of its
 // bytes. common/env/posix_file_system must hide this from the layers above.
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <algorithm>
 #include <cerrno>
 
 #include "common/env/posix_file_system.h"
 #include "store/index/index_file.h"
+#include "store/log/segment_file.h"
 #include "test/common/syscall_faults.h"
 #include "test/common/temp_directory.h"
 #include "test/store/posix_harness.h"
@@ -49,81 +46,49 @@ TEST_P(StoreSyscallsTest, EveryTransferShort_StoreIsUnaffected) {
   EXPECT_GT(CountSyscalls({.every = true}), baseline);
 }
 
-// The mapped part of an index file must have no holes, because writing to one on a full disk raises SIGBUS.
-class IndexBlocksTest : public testing::Test {
- protected:
-  static constexpr IndexShape kShape{.slots = 50'000, .entries = 1000};
-  static constexpr int64_t kMappedBytes = 40 + 4 * 50'000;
-
-  Result<std::shared_ptr<IndexFile>> Create() { return IndexFile::Create(*files_, path_, kShape, {}); }
-  // Apache's broker creates sparse files, and a copy may be sparse too.
-  std::shared_ptr<IndexFile> OpenSparse() {
-    auto file = files_->Open(path_, OpenMode::kCreate);
-    EXPECT_TRUE(file.ok() && (*file)->Truncate(kMappedBytes + 20 * 1000).ok());
-    auto index = IndexFile::Open(*files_, path_, kShape);
-    EXPECT_TRUE(index.ok()) << index.status().ToString();
-    return *index;
+// On a copy-on-write file system, even overwriting a block needs space.
+TEST(IndexSlotsTest, DiskFullAtAnyWrite_SyncFailsAndItsRetryStoresEverySlot) {
+  constexpr IndexShape kShape{.slots = 500'000, .entries = 1000};
+  constexpr int32_t kHashes[] = {7, 200'000, 499'999};
+  for (uint64_t write = 1; write <= 1 + std::size(kHashes); ++write) {
+    const TempDirectory directory;
+    const auto files = NewPosixFileSystem();
+    const auto index = IndexFile::Create(*files, directory / "index", kShape, {}).value();
+    for (const int32_t hash : kHashes) ASSERT_TRUE(index->Put(hash, {100}, FromEpochMillis(1)));
+    ASSERT_TRUE(index->WriteOut(IndexFile::WriteMode::kAll).ok());
+    {
+      const SyscallFaults faults({.at = write, .error = ENOSPC});
+      const Status full = index->Sync();
+      EXPECT_EQ(full.code(), StatusCode::kResourceExhausted) << write;
+      EXPECT_FALSE(full.fatal());
+    }
+    ASSERT_TRUE(index->Sync().ok());
+    const auto reopened = IndexFile::Open(*files, directory / "index", kShape).value();
+    size_t found = 0;
+    IndexFile::Visitor visit = [&found](LogOffset) { return ++found > 0; };
+    for (const int32_t hash : kHashes) EXPECT_TRUE(reopened->Find({hash, 0, INT64_MAX / 2}, visit).ok());
+    EXPECT_EQ(found, std::size(kHashes)) << write;
   }
-  int64_t FirstHole() const {
-    const int fd = ::open(path_.c_str(), O_RDONLY);
-    const off_t hole = ::lseek(fd, 0, SEEK_HOLE);
-    ::close(fd);
-    return hole;
-  }
-  static uint64_t NumberOf(const std::vector<std::string>& calls, std::string_view name) {
-    return static_cast<uint64_t>(std::find(calls.begin(), calls.end(), name) - calls.begin()) + 1;
-  }
-
-  TempDirectory directory_;
-  std::unique_ptr<FileSystem> files_ = NewPosixFileSystem();
-  const std::string path_ = directory_ / "20260101000000000";
-};
-
-TEST_F(IndexBlocksTest, FallocateUnsupported_WritesBlocks) {
-  uint64_t reserving = 0;
-  {
-    const SyscallFaults baseline({});
-    ASSERT_TRUE(Create().ok());
-    reserving = NumberOf(baseline.calls(), "fallocate");
-  }
-  EXPECT_GE(FirstHole(), kMappedBytes);
-  ASSERT_TRUE(files_->Remove(path_).ok());
-  const SyscallFaults faults({.at = reserving, .error = EOPNOTSUPP});
-  const auto created = Create();
-  ASSERT_TRUE(created.ok()) << created.status().ToString();
-  EXPECT_EQ(faults.injected_count(), 1u);
-  EXPECT_GE(FirstHole(), kMappedBytes);
 }
 
-TEST_F(IndexBlocksTest, SparseFile_IsAllocatedBeforeWrite) {
-  const auto index = OpenSparse();
-  ASSERT_LT(FirstHole(), kMappedBytes) << "this test needs a file system with sparse files";
-  ASSERT_TRUE(index->Put(7, {100}, FromEpochMillis(1)));
-  ASSERT_TRUE(index->WriteOut(IndexFile::WriteMode::kAll).ok());
-  EXPECT_GE(FirstHole(), kMappedBytes);
-}
-
-TEST_F(IndexBlocksTest, SparseFile_IsAllocatedBeforeRebuild) {
-  ASSERT_TRUE(OpenSparse()->Rebuild({}).ok());
-  EXPECT_GE(FirstHole(), kMappedBytes);
-}
-
-TEST_F(IndexBlocksTest, SparseFile_DiskFull_FailsAndRetrySucceeds) {
-  const auto index = OpenSparse();
-  ASSERT_TRUE(index->Put(7, {100}, FromEpochMillis(1)));
-  {
-    const SyscallFaults faults({.at = 1, .error = ENOSPC});
-    const Status full = index->WriteOut(IndexFile::WriteMode::kAll);
-    EXPECT_EQ(faults.calls(), (std::vector<std::string>{"fallocate"}));
-    EXPECT_EQ(full.code(), StatusCode::kResourceExhausted);
-    EXPECT_NE(full.text().find(path_), std::string_view::npos) << full.ToString();
-  }
-  EXPECT_LT(FirstHole(), kMappedBytes) << "nothing was stored";
-  ASSERT_TRUE(index->WriteOut(IndexFile::WriteMode::kAll).ok());
-  int found = 0;
-  IndexFile::Visitor visit = [&found](LogOffset) { return ++found < 9; };
-  EXPECT_TRUE(index->Find({.hash = 7, .begin_ms = 0, .end_ms = INT64_MAX}, visit));
-  EXPECT_EQ(found, 1);
+TEST(SegmentEraseTest, BytesThatReadersHold_SurviveNewRecords) {
+  const TempDirectory directory;
+  const auto files = NewPosixFileSystem();
+  const auto segment = SegmentFile::Create(*files, directory.path(), {0}, 1 << 20).value();
+  const auto fill = [&segment](int64_t at, char value) {
+    const std::string bytes(100'000, value);
+    const std::string_view pieces[] = {bytes};
+    return segment->Write({at}, pieces).ok();
+  };
+  ASSERT_TRUE(fill(0, 'a'));
+  const Bytes unmapped = segment->Pin({0}, 100'000).value();
+  segment->Unmap();
+  const Bytes mapped = segment->Pin({0}, 100'000).value();
+  ASSERT_TRUE(segment->Erase({5000}, {100'000}).ok());
+  EXPECT_EQ(segment->Pin({0}, 100'000)->view(), std::string(5000, 'a') + std::string(95'000, '\0'));
+  ASSERT_TRUE(fill(5000, 'b'));
+  EXPECT_EQ(segment->Pin({4999}, 2)->view(), "ab");
+  for (const Bytes& held : {unmapped, mapped}) EXPECT_EQ(held.view(), std::string(100'000, 'a'));
 }
 
 INSTANTIATE_TEST_SUITE_P(Flush, StoreSyscallsTest, testing::Values(FlushMode::kSync, FlushMode::kAsync));

@@ -66,8 +66,10 @@ Status IndexCheck::Load() {
     std::string head(store::kIndexHeaderBytes, '\0');
     auto opened = store_.files().Open(file.path, OpenMode::kReadOnly);
     if (!opened.ok()) return opened.status();
-    auto got = (*opened)->ReadAt(0, head);
-    if (!got.ok()) return got.status();
+    if (const auto got = (*opened)->ReadAt(0, head); !got.ok()) {
+      ReportUnreadable(file.path, got.status());
+      continue;
+    }
     file.header = store::IndexHeader::Decode(head);
     if (static_cast<int64_t>(entry.size) != bytes || file.header.next_entry > options.index_entries ||
         file.header.end_log_offset < file.header.begin_log_offset) {
@@ -86,6 +88,11 @@ Status IndexCheck::Load() {
   return {};
 }
 
+void IndexCheck::ReportUnreadable(const std::string& path, const Status& why) {
+  findings_.Add("unreadable index files",
+                {Severity::kCorruption, path, -1, std::string(why.text()), std::string(kRebuildIndex)});
+}
+
 void IndexCheck::CheckSlots(const IndexFileState& file) {
   auto opened = store_.files().Open(file.path, OpenMode::kReadOnly);
   if (!opened.ok()) return;
@@ -94,7 +101,8 @@ void IndexCheck::CheckSlots(const IndexFileState& file) {
     const int32_t count = std::min(store_.options().index_slots - slot, kEntriesPerRead);
     chunk.resize(static_cast<size_t>(count) * 4);
     auto got = (*opened)->ReadAt(store::kIndexHeaderBytes + 4 * static_cast<uint64_t>(slot), chunk);
-    if (!got.ok() || *got < chunk.size()) return;
+    if (!got.ok()) return ReportUnreadable(file.path, got.status());
+    if (*got < chunk.size()) return;
     for (int32_t i = 0; i < count; ++i) {
       const auto newest = LoadBigEndian<int32_t>(chunk.data() + 4 * i);
       // After a crash the slots may be newer than the header. The next startup rebuilds them.
@@ -124,7 +132,8 @@ bool IndexCheck::Refill() {
   auto opened = store_.files().Open(file.path, OpenMode::kReadOnly);
   const uint64_t at = store::kIndexHeaderBytes + 4 * static_cast<uint64_t>(store_.options().index_slots) +
                       static_cast<uint64_t>(kIndexEntryBytes) * static_cast<uint64_t>(next_number_);
-  if (!opened.ok() || !(*opened)->ReadAt(at, raw).ok()) {
+  if (const Status read = opened.ok() ? (*opened)->ReadAt(at, raw).status() : opened.status(); !read.ok()) {
+    ReportUnreadable(file.path, read);
     ++file_;
     next_number_ = 1;
     return Refill();

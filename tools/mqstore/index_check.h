@@ -37,6 +37,7 @@ class IndexCheck final {
   bool Peek();
   void Advance() { buffered_at_ += 1; }
   bool Refill();
+  void ReportUnreadable(const std::string& path, const Status& why);
   void CheckSlots(const IndexFileState& file);
   void ReportEntry(std::string_view kind, const Entry& entry, std::string what);
 

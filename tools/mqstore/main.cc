@@ -16,6 +16,7 @@
 #include "common/env/log_sinks.h"
 #include "common/env/posix_file_system.h"
 #include "common/process/flags.h"
+#include "common/process/mapping_faults.h"
 #include "remoting/transport/real_env.h"
 #include "tools/json/json_value.h"
 #include "tools/mqstore/backup_commands.h"
@@ -302,6 +303,7 @@ int main(int argc, char** argv) {
                                                       .positional_args = &positional_args},
                                                      argc, argv);
   if (exit_code) return *exit_code;
+  orbitmq::process::ReportMappingFaults("mqstore");
   if (!positional_args.empty() && orbitmq::tools::IsBackupCommand(positional_args[0])) {
     return orbitmq::tools::RunBackup(positional_args);
   }

@@ -42,10 +42,7 @@ class OverlayFile final : public File {
     owner_.lengths_[path_] = size;
     return {};
   }
-  Status Allocate(uint64_t) override { return Rejected("fallocate", path_); }
-  Result<std::unique_ptr<Mapping>> Map(size_t size, MapMode) override {
-    return file_->Map(size, MapMode::kReadOnly);
-  }
+  Result<std::unique_ptr<Mapping>> Map(size_t size) override { return file_->Map(size); }
   Result<std::optional<uint64_t>> SeekData(uint64_t offset) override { return file_->SeekData(offset); }
 
  private:

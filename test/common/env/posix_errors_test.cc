@@ -71,8 +71,7 @@ class Workload final {
     RecordStatus(file.Truncate(8192));
     RecordResult(file.SeekData(0));
     RecordResult(file.Size());
-    if (auto mapped = file.Map(4096, MapMode::kReadWrite); RecordResult(mapped))
-      RecordStatus((*mapped)->Sync(0, 4096));
+    RecordResult(file.Map(4096));
     observed_.content.resize(8192);
     const auto got = file.ReadAt(0, observed_.content);
     observed_.content.resize(RecordResult(got) ? *got : 0);
@@ -175,7 +174,7 @@ TEST_F(PosixErrors, FailedCall_ReportsOperationPathAndCause) {
     ExpectFaultReported(io, Name(at), StatusCode::kIoError, "Input/output error");
     ExpectFaultReported(RunWorkload({.at = at, .error = ENOSPC}), Name(at), StatusCode::kResourceExhausted,
                         "No space left on device");
-    const bool sync = call == "fdatasync" || call == "fsync" || call == "msync" || call == "syncfs";
+    const bool sync = call == "fdatasync" || call == "fsync" || call == "syncfs";
     if (!sync) continue;
     ASSERT_FALSE(io.failures.empty()) << Name(at);
     EXPECT_TRUE(io.failures[0].fatal()) << "a failed sync must be fatal: " << Name(at);
@@ -188,9 +187,9 @@ TEST_F(PosixErrors, FailedCall_ReportsOperationPathAndCause) {
 }
 
 TEST_F(PosixErrors, Workload_CoversEveryWrappedCall) {
-  for (const char* call : {"open",   "fstat",  "stat",      "fstatat",   "pread",   "pwritev", "fdatasync",
-                           "fsync",  "syncfs", "ftruncate", "fallocate", "lseek",   "mmap",    "msync",
-                           "unlink", "rmdir",  "rename",    "mkdir",     "readdir", "statvfs", "fcntl"}) {
+  for (const char* call : {"open",  "fstat",  "stat",      "fstatat",   "pread",   "pwritev", "fdatasync",
+                           "fsync", "syncfs", "ftruncate", "fallocate", "lseek",   "mmap",    "unlink",
+                           "rmdir", "rename", "mkdir",     "readdir",   "statvfs", "fcntl"}) {
     EXPECT_NE(std::find(baseline_.calls.begin(), baseline_.calls.end(), call), baseline_.calls.end()) << call;
   }
 }
@@ -223,7 +222,7 @@ TEST(PosixLimit, FileSizeLimit_WritesPrefixAndRejectsRest) {
     const Status wrote = (*file)->WriteAt(0, pieces);
     const bool reported = wrote.code() == StatusCode::kResourceExhausted &&
                           wrote.text().find("File too large") != std::string_view::npos;
-    const bool grew = (*file)->Allocate(20000).ok() || (*file)->Truncate(20000).ok();
+    const bool grew = (*file)->Truncate(20000).ok();
     ::_exit(!reported ? 3 : grew ? 4 : *(*file)->Size() != 10000 ? 5 : 0);
   }
   int status = -1;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <signal.h>
+#include <sys/personality.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -121,7 +122,6 @@ TEST_F(PosixFiles, ReadOnlyFile_RejectsWrites) {
   ASSERT_TRUE(file.ok());
   const std::string_view piece = "y";
   EXPECT_EQ((*file)->WriteAt(0, std::span(&piece, 1)).code(), StatusCode::kIoError);
-  EXPECT_EQ((*file)->Map(1, MapMode::kReadWrite).status().code(), StatusCode::kInvalidArgument);
 }
 
 TEST_F(PosixFiles, SizeBeyondTheFileSystem_IsAnError) {
@@ -131,33 +131,36 @@ TEST_F(PosixFiles, SizeBeyondTheFileSystem_IsAnError) {
   EXPECT_NE(status.text().find("truncate"), std::string_view::npos);
 }
 
-TEST_F(PosixFiles, AllocateAndTruncate_SetTheSize) {
+TEST_F(PosixFiles, Allocate_KeepsTheSize_AndTruncateSetsIt) {
   auto file = CreateFile("f", "abc");
   const Status allocated = file->Allocate(8192);
-  if (allocated.ok()) {
-    EXPECT_EQ(*file->Size(), 8192u);
-  } else {
-    EXPECT_EQ(allocated.code(), StatusCode::kNotSupported);
-  }
+  EXPECT_TRUE(allocated.ok() || allocated.code() == StatusCode::kNotSupported) << allocated.ToString();
+  EXPECT_EQ(*file->Size(), 3u);
   EXPECT_TRUE(file->Truncate(2).ok());
   EXPECT_EQ(Read("f"), "ab");
 }
 
-TEST_F(PosixFiles, Mapping_SeesWritesAndWritesThrough) {
-  auto file = CreateFile("f", std::string(10000, '.'));
-  auto reader = file->Map(10000, MapMode::kReadOnly);
-  ASSERT_TRUE(reader.ok()) << reader.status().text();
+TEST_F(PosixFiles, Mapping_SeesWritesExceptWhereItIsDetached) {
+  constexpr size_t kBytes = 300'000;
+  auto file = CreateFile("f", std::string(kBytes, '.'));
+  const auto mapping = file->Map(kBytes);
+  ASSERT_TRUE(mapping.ok()) << mapping.status().text();
+  const std::string_view mapped((*mapping)->data(), kBytes);
+  ASSERT_TRUE((*mapping)->Detach(100'001, kBytes - 100'001).ok());
   const std::string_view piece = "new";
-  ASSERT_TRUE(file->WriteAt(5000, std::span(&piece, 1)).ok());
-  EXPECT_EQ(std::string_view((*reader)->data() + 5000, 3), "new");
-  auto writer = file->Map(10000, MapMode::kReadWrite);
-  ASSERT_TRUE(writer.ok());
-  (*writer)->data()[9999] = '!';
-  EXPECT_TRUE((*writer)->Sync(9999, 1).ok());
-  EXPECT_TRUE((*writer)->Sync(0, 10000).ok());
-  EXPECT_TRUE((*writer)->Sync(10000, 0).ok());
-  EXPECT_FALSE((*writer)->Sync(9999, 2).ok());
-  EXPECT_EQ(Read("f").back(), '!');
+  for (const uint64_t offset : {5000, 100'001}) ASSERT_TRUE(file->WriteAt(offset, std::span(&piece, 1)).ok());
+  ASSERT_TRUE(file->Truncate(200'000).ok());
+  EXPECT_EQ(mapped.substr(5000, 3), "new");
+  EXPECT_EQ(mapped.find_first_not_of('.', 5003), std::string_view::npos);
+}
+
+// Before Linux 5.8, syncfs reports success after a failed write.
+TEST_F(PosixFiles, SyncAll_OnAnOldKernel_IsNotSupported) {
+  const int usual = ::personality(0xffffffff);
+  ASSERT_NE(::personality(usual | UNAME26), -1);
+  const Status synced = files_->SyncAll(dir_.path());
+  ::personality(usual);
+  EXPECT_EQ(synced.code(), StatusCode::kNotSupported);
 }
 
 TEST_F(PosixFiles, Mapping_RecentlyWrittenData_IsResident) {
@@ -166,7 +169,7 @@ TEST_F(PosixFiles, Mapping_RecentlyWrittenData_IsResident) {
   const std::string content(size_t{1} << 20, 'r');
   const std::string_view pieces[] = {content};
   ASSERT_TRUE((*file)->WriteAt(0, pieces).ok());
-  auto mapping = (*file)->Map(content.size(), MapMode::kReadOnly);
+  auto mapping = (*file)->Map(content.size());
   ASSERT_TRUE(mapping.ok());
   for (const size_t offset : {size_t{0}, size_t{4095}, size_t{4096}, content.size() - 1, content.size()}) {
     EXPECT_TRUE((*mapping)->Resident(offset, content.size())) << offset;
@@ -175,8 +178,8 @@ TEST_F(PosixFiles, Mapping_RecentlyWrittenData_IsResident) {
 
 TEST_F(PosixFiles, MappingBeyondTheEnd_IsRejected) {
   auto file = CreateFile("f", "abc");
-  EXPECT_EQ(file->Map(4, MapMode::kReadOnly).status().code(), StatusCode::kInvalidArgument);
-  EXPECT_EQ(file->Map(0, MapMode::kReadOnly).status().code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(file->Map(4).status().code(), StatusCode::kInvalidArgument);
+  EXPECT_EQ(file->Map(0).status().code(), StatusCode::kInvalidArgument);
 }
 
 TEST_F(PosixFiles, List_IsSortedAndReportsKindAndSize) {

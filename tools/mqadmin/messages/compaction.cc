@@ -45,7 +45,7 @@ Status RunDumpCompactionLog(Session& session) {
   const auto size = (*file)->Size();
   if (!size.ok()) return size.status();
   if (*size == 0) return {};
-  const auto mapping = (*file)->Map(*size, MapMode::kReadOnly);
+  const auto mapping = (*file)->Map(*size);
   if (!mapping.ok()) return mapping.status();
   const Status dumped = DumpRecords(session, {(*mapping)->data(), (*mapping)->size()});
   return dumped.ok() ? session.out().Flush() : dumped.Annotate(path);
