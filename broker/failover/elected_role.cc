@@ -152,6 +152,7 @@ HeartbeatState ElectedRole::BuildHeartbeatState() {
        .appends_pending = stats.append_queue_bytes > 0 || written < watermarks.appended,
        .appends_rejected = stats.append_rejected,
        .too_few_replicas = serves_slaves && ha.in_sync_count < ToAckPolicy(*options).in_sync_min,
+       .save_time = epoch_save_time_.load(),
        .request_threads_alive_at = loop_alive_at_.load(),
        .is_master = ha.master,
        .lacks_unarchived =
@@ -301,7 +302,11 @@ Async<Done> ElectedRole::Promote() {
       unclean || (deps_.boot.may_lack_records() && !deps_.ha.status().slave.reached_master_end);
   steps.on_save_failed = [this] { promotion_failure_.store("the offsets cannot be written to the disk"); };
   steps.after_store_promoted = [&](Completion<Done> done) {
-    deps_.ha.BeginEpoch(view.epoch, std::move(done));
+    deps_.ha.BeginEpoch(view.epoch, [this, began = deps_.env.clock().Monotonic(),
+                                     done = std::move(done)](Result<Done> saved) mutable {
+      epoch_save_time_.store(deps_.env.clock().Monotonic() - began);
+      done(std::move(saved));
+    });
   };
   steps.before_tables_promoted = [&] { return ReplayMetadata(view.epoch); };
   steps.after_tables_promoted = [&] { return ReplayOffsets(); };
@@ -330,8 +335,7 @@ Status ElectedRole::ReplayMetadata(int32_t epoch) {
 // Runs on the worker, after the tables have switched to the leader role.
 Status ElectedRole::ReplayOffsets() {
   CHECK_ON(deps_.worker);
-  // Lower the saved offset before the log grows. Tick retries on failure.
-  (void)files_.SaveConfirmed(deps_.store);
+  (void)files_.LowerConfirmed(deps_.store);  // Tick retries on failure.
   RestoreTopics();
   // Only the last master that wrote anything can have left an unfinished command. Any successor would have
   // either finished the command or, if it was an Apache broker, kept the topic in use.

@@ -106,6 +106,7 @@ class ElectedRole final : public RolePolicy {
   std::atomic<int32_t> resigned_epoch_;
   // Why the last promotion failed on the disk. Reported, so that the controllers elect another broker.
   std::atomic<const char*> promotion_failure_{nullptr};
+  std::atomic<Duration> epoch_save_time_{Duration(0)};
   std::atomic<uint64_t> last_led_log_generation_{0};  // The log generation when this broker last led.
   std::atomic<LogOffset> log_begin_at_election_{};
   std::atomic<MonoTime> loop_alive_at_;

@@ -2,6 +2,7 @@
 #include "broker/failover/master_health.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "common/base/reason.h"
@@ -17,7 +18,10 @@ constexpr Duration kSampleSpanMin = std::chrono::milliseconds(100);
 constexpr Duration kSampleSpanMax = std::chrono::milliseconds(500);
 constexpr Duration kStallTimeMax = std::chrono::milliseconds(1500);
 constexpr int kStallDecayDivisor = 4;
+constexpr std::string_view kLogStalled = "the disk is too slow: log writes have stalled";
 constexpr Duration kTooFewReplicasMax = std::chrono::seconds(2);
+// A slave saves up to this many files before it follows a new master, probably on the same kind of disk.
+constexpr int kSavesBeforeFollowing = 8;
 constexpr Duration kRequestThreadsHangTimeout = std::chrono::seconds(10);
 // Equal disks fill together. The slaves report first, so that the role does not move to one of those.
 constexpr Duration kLacksUnarchivedMax = std::chrono::seconds(4);
@@ -38,7 +42,7 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
     const Duration counted = std::min(span, kSampleSpanMax);
     stall_time_ += waited && sample.written == last_sample_.written ? counted : -counted / kStallDecayDivisor;
     stall_time_ = std::clamp<Duration>(stall_time_, Duration(0), kStallTimeMax);
-    if (stall_time_ == kStallTimeMax) MarkUnfit("the disk is too slow: log writes have stalled", sample.time);
+    if (stall_time_ == kStallTimeMax) MarkUnfit(std::string(kLogStalled), sample.time);
     last_sample_ = sample;
   }
   if (!sample.too_few_replicas) enough_replicas_at_ = sample.time;
@@ -52,7 +56,10 @@ std::string MasterHealth::Evaluate(const Sample& sample) {
   if (sample.time - sample.request_threads_alive_at > kRequestThreadsHangTimeout)
     return "the request threads are hanging";
   if (sample.time < unfit_until_) return unfit_reason_;
-  if (sample.time - enough_replicas_at_ > kTooFewReplicasMax) return std::string(proto::kUnfitTooFewReplicas);
+  // Equal disks are slow together. The slaves report first, so that the role does not move to one of those.
+  if (!sample.is_master && stall_time_ >= kStallTimeMax / 2) return std::string(kLogStalled);
+  if (sample.time - enough_replicas_at_ > kTooFewReplicasMax + kSavesBeforeFollowing * sample.save_time)
+    return std::string(proto::kUnfitTooFewReplicas);
   if (sample.lacks_unarchived &&
       (!sample.is_master || sample.time - had_unarchived_at_ > kLacksUnarchivedMax))
     return "it lacks segments that are not in tiered storage yet";

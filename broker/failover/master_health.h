@@ -23,6 +23,7 @@ class MasterHealth final {
     bool appends_pending = false;   // Some appends have arrived but are not written yet.
     int64_t appends_rejected = 0;   // Appends rejected since startup because they waited too long.
     bool too_few_replicas = false;  // The master has fewer working in-sync replicas than minInSyncReplicas.
+    Duration save_time{};           // How long this broker took to save a small file at its promotion.
     MonoTime request_threads_alive_at;  // When the request threads were last seen running.
     bool is_master = false;
     bool lacks_unarchived = false;  // See store::Archive::LacksUnarchivedSegments.

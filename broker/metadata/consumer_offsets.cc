@@ -21,7 +21,7 @@ ConsumerOffsets::ConsumerOffsets(Dependencies deps)
     : deps_(std::move(deps)),
       table_(deps_.limit),
       fences_(deps_.env, table_, [this](const OffsetKey& key) { MarkChanged(key); }),
-      copies_(table_, fences_, [this] { change_count_.fetch_add(1, std::memory_order_relaxed); }),
+      copies_(table_, fences_, [this](OffsetChange change) { CountChange(change); }),
       file_(deps_.env, deps_.disk, deps_.path, [this] { return Encode(proto::JsonStyle::kPretty); }) {}
 
 Result<std::unique_ptr<ConsumerOffsets>> ConsumerOffsets::Load(Dependencies deps) {
@@ -69,12 +69,18 @@ void ConsumerOffsets::BumpVersion() {
   version_time_.store(deps_.env.clock().WallMillis(), std::memory_order_relaxed);
 }
 
+uint64_t ConsumerOffsets::CountChange(OffsetChange change) {
+  if (change != OffsetChange::kAdvance) lowering_count_.fetch_add(1);
+  return change_count_.fetch_add(1, std::memory_order_relaxed) + 1;
+}
+
 void ConsumerOffsets::MarkChanged(const OffsetKey& key) {
-  change_count_.fetch_add(1, std::memory_order_relaxed);
+  CountChange();
   if (on_commit_) on_commit_(key);
 }
 
-void ConsumerOffsets::MarkSaved(uint64_t changes) {
+void ConsumerOffsets::MarkSaved(uint64_t changes, uint64_t lowerings) {
+  saved_lowering_count_.store(lowerings);
   saved_change_count_.store(changes, std::memory_order_relaxed);
   if (on_fences_saved_ && on_fences_saved_().ok()) on_fences_saved_ = {};
 }
@@ -91,7 +97,7 @@ Status ConsumerOffsets::Commit(const OffsetKey& key, int64_t offset, Holder crea
   if (!admitted.ok() || previous == offset) return admitted;
   gaps_.OnMoved(key.group, {std::string(key.topic), key.queue_id}, previous.get(), offset);
   if (on_commit_) on_commit_(key);
-  const uint64_t change = change_count_.fetch_add(1, std::memory_order_relaxed) + 1;
+  const uint64_t change = CountChange(previous.get() < offset ? OffsetChange::kAdvance : OffsetChange::kAny);
   // A returning master compares timestamps to find out whether a slave has newer commits.
   if (follower) version_time_.store(deps_.env.clock().WallMillis(), std::memory_order_relaxed);
   if (change % kCommitsPerVersion == 1) BumpVersion();
@@ -198,7 +204,7 @@ Status ConsumerOffsets::Reset(const OffsetKey& key, int64_t offset, Holder creat
   if (!admitted.ok()) return admitted;
   if (previous != offset)
     gaps_.OnMoved(key.group, {std::string(key.topic), key.queue_id}, previous.get(), offset);
-  change_count_.fetch_add(1, std::memory_order_relaxed);
+  CountChange();
   // Bump the version so that the slaves' existing copies are considered older.
   BumpVersion();
   if (on_commit_) on_commit_(key);
@@ -252,12 +258,22 @@ bool ConsumerOffsets::ResetPending(const OffsetKey& key) const {
 Result<size_t> ConsumerOffsets::ClampToQueueEnds(store::QueueReader& queues) {
   if (BugInjected(Bug::kNoOffsetClamp)) return size_t{0};
   size_t clamped = 0;
+  // By queue id. Sends wait for this pass, and many groups share a queue.
+  NameMap<std::vector<int64_t>> ends_by_topic;
   table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
-    QueueKey key{std::string(topic), 0};
+    auto known = ends_by_topic.find(topic);
+    if (known == ends_by_topic.end() && !IsLightQueue(topic))
+      known = ends_by_topic.try_emplace(std::string(topic)).first;
+    std::vector<int64_t> unshared;
+    std::vector<int64_t>& ends = known == ends_by_topic.end() ? unshared : known->second;
     for (QueuePosition& queue : positions.queues) {
-      key.queue_id = queue.id;
-      const int64_t end = queues.Range(key).value_or(store::OffsetRange{}).max.value;
-      if (!queue.committed || *queue.committed <= end) continue;
+      if (!queue.committed) continue;
+      const auto index = static_cast<size_t>(queue.id);
+      if (index < ends.size() && *queue.committed <= ends[index]) continue;
+      const int64_t end =
+          queues.Range({std::string(topic), queue.id}).value_or(store::OffsetRange{}).max.value;
+      if (index == ends.size()) ends.push_back(end);
+      if (*queue.committed <= end) continue;
       deps_.env.log().Warn(
           "consumer offset is past the recovered end of its queue; lowering it",
           {{"group", group}, {"topic", topic}, {"queue", queue.id}, {"from", *queue.committed}, {"to", end}});
@@ -266,11 +282,12 @@ Result<size_t> ConsumerOffsets::ClampToQueueEnds(store::QueueReader& queues) {
       ++clamped;
     }
   });
-  if (clamped > 0) change_count_.fetch_add(1, std::memory_order_relaxed);
+  if (clamped > 0) CountChange();
   const uint64_t changes = change_count_.load(std::memory_order_relaxed);
-  const Status saved = file_.SaveNowIfStale(changes != saved_change_count_.load(std::memory_order_relaxed));
-  if (!saved.ok()) return saved.Annotate("save the consumer offsets");
-  MarkSaved(changes);
+  const uint64_t lowerings = lowering_count_.load();
+  if (lowerings == saved_lowering_count_.load()) return clamped;
+  if (const Status saved = file_.SaveNow(); !saved.ok()) return saved.Annotate("save the consumer offsets");
+  MarkSaved(changes, lowerings);
   return clamped;
 }
 
@@ -278,14 +295,14 @@ Status ConsumerOffsets::Fence(store::MessageStore& store, LogOffset reused_from,
                               std::function<Status()> on_saved) {
   fences_.Set(store, reused_from);
   on_fences_saved_ = std::move(on_saved);
-  change_count_.fetch_add(1, std::memory_order_relaxed);
+  CountChange();
   return ClampToQueueEnds(store).status();
 }
 
 void ConsumerOffsets::RemoveGroup(std::string_view group) {
   table_.RemoveGroup(group);
   gaps_.ForgetGroup(group);
-  change_count_.fetch_add(1, std::memory_order_relaxed);
+  CountChange();
   BumpVersion();
   on_admin_change_();
   if (on_commit_) on_commit_({group, {}, 0});
@@ -322,7 +339,7 @@ bool ConsumerOffsets::RemoveTopic(std::string_view topic, const std::set<std::st
       });
     });
   }
-  change_count_.fetch_add(1, std::memory_order_relaxed);
+  CountChange();
   // Bump the version so that the slaves' existing copies are considered older and cannot restore the offsets.
   BumpVersion();
   Notify(topic, changed);
@@ -349,7 +366,7 @@ void ConsumerOffsets::RemoveLiteQueuesOf(std::string_view parent) {
   table_.UpdateRanges({OffsetTable::LiteRangeOf(parent)},
                       [this](std::string_view, std::string_view, TopicPositions& positions) {
                         positions.queues.clear();
-                        change_count_.fetch_add(1, std::memory_order_relaxed);
+                        CountChange();
                       });
 }
 
@@ -366,7 +383,7 @@ ConsumerOffsets::GroupsAndTopics ConsumerOffsets::RemoveLiteQueues(const std::ve
   });
   for (const auto& [reader, committed] : offsets) gaps_.CountPoppedToStart(reader, committed);
   for (const std::string& name : names) gaps_.ForgetTopic(name);
-  change_count_.fetch_add(removed.size(), std::memory_order_relaxed);
+  if (!removed.empty()) CountChange();
   for (const auto& [group, topic] : removed) Notify(topic, {{group, 0}});
   return removed;
 }
@@ -401,7 +418,7 @@ void ConsumerOffsets::SkipPurgedMessages(std::string_view topic, store::QueueRea
     }
   }
   Notify(topic, changed);
-  change_count_.fetch_add(1, std::memory_order_relaxed);
+  CountChange();
   BumpVersion();
   on_admin_change_();
 }
@@ -471,7 +488,7 @@ void ConsumerOffsets::SyncFromMaster(const OffsetCopies::Copy& master) {
   const auto ahead = copies_.SyncFromMaster(master, order < 0);
   if (ahead.empty()) {
     SetVersion(remote_version);
-    if (order != 0) change_count_.fetch_add(1, std::memory_order_relaxed);
+    if (order != 0) CountChange(OffsetChange::kAdvance);
   }
   on_ahead_(ahead);
 }
@@ -493,8 +510,9 @@ void ConsumerOffsets::Flush(Completion<Done> done) {
     return;
   }
   file_.journal().RequireRewrite();
-  file_.Save([this, changes, done = std::move(done)](Result<Done> result) mutable {
-    if (result.ok()) MarkSaved(changes);
+  file_.Save([this, changes, lowerings = lowering_count_.load(),
+              done = std::move(done)](Result<Done> result) mutable {
+    if (result.ok()) MarkSaved(changes, lowerings);
     if (done) done(std::move(result));
   });
 }

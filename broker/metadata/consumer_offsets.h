@@ -113,8 +113,8 @@ class ConsumerOffsets final : public ReplicatedTable {
   std::optional<int64_t> TakePendingReset(const OffsetKey& key, int64_t pulled_from);
   bool ResetPending(const OffsetKey& key) const;
 
-  // Lowers and logs every offset that is past the end of its queue, and saves the table if the file differs.
-  // Returns the number of offsets lowered. Called through ClampProgressToLog.
+  // Lowers and logs every offset that is past the end of its queue, and saves the table if the file may have
+  // a higher offset than the table. Returns the number of offsets lowered. Called through ClampProgressToLog.
   Result<size_t> ClampToQueueEnds(store::QueueReader& queues);
   // Sets the fences and saves the table. After an error, they are in effect and saved later. Each save
   // calls `on_saved` until that succeeds. Blocks: call it on the disk executor, or during startup.
@@ -189,8 +189,10 @@ class ConsumerOffsets final : public ReplicatedTable {
   Status Read(std::string_view text);
   void SetVersion(const proto::DataVersion& version);
   void BumpVersion();
+  // Returns the number of changes so far.
+  uint64_t CountChange(OffsetChange change = OffsetChange::kAny);
   void MarkChanged(const OffsetKey& key);
-  void MarkSaved(uint64_t changes);
+  void MarkSaved(uint64_t changes, uint64_t lowerings);
 
   // Maximum number of queues of deleted topics whose reset is remembered.
   static constexpr size_t kDeletedQueueResetsMax = 100'000;
@@ -201,6 +203,9 @@ class ConsumerOffsets final : public ReplicatedTable {
   mutable GapLedger gaps_;
   std::atomic<uint64_t> change_count_{0};
   std::atomic<uint64_t> saved_change_count_{0};
+  // The changes that may have lowered or removed an offset. Only they can leave the file ahead of the table.
+  std::atomic<uint64_t> lowering_count_{0};
+  std::atomic<uint64_t> saved_lowering_count_{0};
   std::atomic<int64_t> version_counter_{0};
   std::atomic<int64_t> version_time_{0};
   std::atomic<int64_t> state_version_{0};

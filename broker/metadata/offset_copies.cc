@@ -121,23 +121,26 @@ void OffsetCopies::Export(const OffsetKey& key, Copy& record) const {
 }
 
 void OffsetCopies::Import(const Copy& record, const std::function<bool(std::string_view topic)>& deleted) {
+  bool lowered = record.reset_table || record.begin_again_table;
   for (const auto& [key, queues] : record.offset_table) {
     const auto [topic, group] = SplitKey(key);
     if (deleted(topic)) continue;
     if (queues.empty() && IsLiteQueue(topic)) {
+      lowered = true;
       table_.UpdateRanges({OffsetTable::Only(topic)},
                           [of = group](std::string_view name, std::string_view, TopicPositions& positions) {
                             if (name == of) positions.queues.clear();
                           });
     }
     for (const auto& [queue_id, offset] : queues) {
-      table_.ForceUpdate({group, topic, queue_id}, [value = offset](QueuePosition& queue) {
+      table_.ForceUpdate({group, topic, queue_id}, [&lowered, value = offset](QueuePosition& queue) {
+        lowered |= queue.committed.get() > value || queue.pending_reset;
         queue = {.id = queue.id, .committed = value};
       });
     }
   }
   AddResetsAndFences(record);
-  on_change_();
+  on_change_(lowered ? OffsetChange::kAny : OffsetChange::kAdvance);
 }
 
 void OffsetCopies::AddResetsAndFences(const Copy& from) {
@@ -166,6 +169,7 @@ std::vector<OffsetCopies::OffsetAheadOfMaster> OffsetCopies::SyncFromMaster(cons
                                                                             bool master_is_older) {
   std::vector<OffsetAheadOfMaster> ahead;
   bool changed = false;
+  bool lowered = false;
   table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
     const auto master_queues = master.offset_table.find(KeyText(group, topic));
     for (QueuePosition& queue : positions.queues) {
@@ -173,6 +177,7 @@ std::vector<OffsetCopies::OffsetAheadOfMaster> OffsetCopies::SyncFromMaster(cons
       if (IsLiteQueue(topic)) queue.committed_on_slave = false;
       const bool follows = !master_is_older || IsLiteQueue(topic);
       if (follows) {
+        lowered |= bool{queue.pending_reset};
         queue.topic_deleted = false;
         queue.pending_reset = queue.fence = {};
       }
@@ -189,7 +194,7 @@ std::vector<OffsetCopies::OffsetAheadOfMaster> OffsetCopies::SyncFromMaster(cons
         // group or topic. In that case remove it here too, so that a re-created topic does not start at it.
         if (master_offset) continue;
         queue.committed = queue.next_pull = {};
-        changed = true;
+        lowered = true;
         continue;
       }
       if (!queue.committed_on_slave && !master_offset) continue;  // The master's older table may lack it.
@@ -205,12 +210,15 @@ std::vector<OffsetCopies::OffsetAheadOfMaster> OffsetCopies::SyncFromMaster(cons
   for (const auto& [key, queues] : master.offset_table) {
     const auto [topic, group] = SplitKey(key);
     for (const auto& [queue_id, offset] : queues) {
-      table_.ForceUpdate({group, topic, queue_id}, [&changed, value = offset](QueuePosition& queue) {
-        if (!queue.committed_on_slave && std::exchange(queue.committed, value) != value) changed = true;
+      table_.ForceUpdate({group, topic, queue_id}, [&, value = offset](QueuePosition& queue) {
+        if (queue.committed_on_slave || queue.committed == value) return;
+        changed = true;
+        lowered |= std::exchange(queue.committed, value).get() > value;
       });
     }
   }
-  if (changed) on_change_();
+  lowered |= master.reset_table || master.begin_again_table;
+  if (changed || lowered) on_change_(lowered ? OffsetChange::kAny : OffsetChange::kAdvance);
   return ahead;
 }
 
@@ -219,7 +227,7 @@ void OffsetCopies::OnCommitRejected(const OffsetKey& key, std::optional<int64_t>
     queue.committed_on_slave = false;
     if (end && queue.committed) queue.committed = std::min(*queue.committed, *end);
   });
-  on_change_();
+  on_change_(OffsetChange::kAny);
 }
 
 size_t OffsetCopies::MergeFromSlave(const Copy& slave, store::QueueReader& queues) {
@@ -239,7 +247,7 @@ size_t OffsetCopies::MergeFromSlave(const Copy& slave, store::QueueReader& queue
       });
     }
   }
-  on_change_();
+  on_change_(OffsetChange::kAny);
   return taken;
 }
 

@@ -23,6 +23,9 @@ struct KeyParts {
 KeyParts SplitKey(std::string_view key);
 std::string KeyText(std::string_view group, std::string_view topic);
 
+// kAdvance: no offset has been lowered or removed.
+enum class OffsetChange : bool { kAdvance, kAny };
+
 // Converts between an OffsetTable and its copies in the file, in the journal and on other replicas. All have
 // the form of Apache's config/consumerOffset.json. ConsumerOffsets keeps the table's version.
 //
@@ -37,7 +40,7 @@ class OffsetCopies final {
     int64_t offset = 0;
   };
   // `on_change` is called when the table must be saved.
-  OffsetCopies(OffsetTable& table, OffsetFences& fences, std::function<void()> on_change)
+  OffsetCopies(OffsetTable& table, OffsetFences& fences, std::function<void(OffsetChange)> on_change)
       : table_(table), fences_(fences), on_change_(std::move(on_change)) {}
 
   // kPretty selects the form for the file.
@@ -68,7 +71,7 @@ class OffsetCopies final {
 
   OffsetTable& table_;
   OffsetFences& fences_;
-  const std::function<void()> on_change_;
+  const std::function<void(OffsetChange)> on_change_;
 };
 
 }  // namespace orbitmq::broker

@@ -98,6 +98,10 @@ Status ElectionFiles::SaveConfirmed(const store::MessageStore& store) {
   return {};
 }
 
+Status ElectionFiles::LowerConfirmed(const store::MessageStore& store) {
+  return Confirmed(store).value < saved_confirmed_.load() ? SaveConfirmed(store) : Status();
+}
+
 Status ElectionFiles::ForgetId(std::string_view why) {
   if (loaded_id_ == 0) return {};
   env_.log().Warn("this broker may have lost messages; discarding its id and joining as a new replica",

@@ -39,8 +39,9 @@ class ElectionFiles final {
   // The offset up to which the log is known to be confirmed, including before the last restart.
   LogOffset Confirmed(const store::MessageStore& store) const;
   LogOffset saved_confirmed() const { return {saved_confirmed_.load()}; }
-  // Must also be called after a truncation, before the log grows again.
   Status SaveConfirmed(const store::MessageStore& store);
+  // Saves the offset only if a truncation has lowered it. Must be called before the log grows again.
+  Status LowerConfirmed(const store::MessageStore& store);
 
  private:
   Status LoadId();

@@ -193,8 +193,7 @@ void EpochHandshake::StartFollowing() {
   // Compare the histories on the reader, where an earlier write may still be in progress.
   RunOnReader(
       [&files = files_, &store = deps_.store, history = stream_.master.history] {
-        const bool was_truncated = files.Confirmed(store) < files.saved_confirmed();
-        if (Status s = was_truncated ? files.SaveConfirmed(store) : Status(); !s.ok()) return s;
+        if (Status s = files.LowerConfirmed(store); !s.ok()) return s;
         return *files.history() == history ? Status() : files.SaveHistory(history);
       },
       follow);

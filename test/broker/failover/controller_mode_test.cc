@@ -51,6 +51,18 @@ TEST_F(ControllerModeTest, OneWayRequests_AtASlave_AreForwarded_ExceptOffsetComm
   EXPECT_EQ(QueueEnd(Master()), 6);
 }
 
+// The slave needs several syncs before it follows. A new master that gave up sooner would hand over forever.
+TEST_F(ControllerModeTest, Failover_EverySyncTakesASecond_TheFirstSuccessorServesSends) {
+  Send(Master(), 5);
+  const auto epoch = GroupState().master_epoch;
+  sim::BrokerNode& old = Master();
+  for (auto& broker : brokers_) broker->host().disk.SlowSyncs(Millis(1000));
+  Kill(old);
+  RunSeconds(40);
+  EXPECT_EQ(GroupState().master_epoch, epoch + 1);
+  EXPECT_EQ(Send(Master(), 1), 1);
+}
+
 TEST_F(ControllerModeTest, Handover_SendsToOldMasterSucceed) {
   sim::BrokerNode& old = Master();
   const proto::ReplicaIdentity next = Slave();

@@ -76,6 +76,31 @@ TEST_F(ProgressClampTest, Promote_CannotSaveOffsets_FailsAndStaysASlave) {
   EXPECT_EQ(SendAt(kSlave), ResponseCode::kSuccess);
 }
 
+// With a million offsets, sends would wait for a second.
+TEST_F(ProgressClampTest, Promote_OffsetsHaveOnlyAdvanced_DoesNotSaveThem) {
+  ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
+  Run(seconds(11));
+  slave_host_.disk.DenyCreate(PathAtSlave("/config/consumerOffset.json"));
+  ASSERT_EQ(CommitOffset("T", 7).code, ResponseCode::kSuccess);
+  ASSERT_TRUE(Eventually([&] { return OffsetAtSlave() == 7; }));
+  ASSERT_EQ(UpdateConfig(kMaster, kBecomeSlave).code, ResponseCode::kSuccess);
+  EXPECT_TRUE(PromoteSlave());
+  slave_host_.disk.DenyCreate({});
+}
+
+// After a crash, the higher offset in the file would skip the new master's messages.
+TEST_F(ProgressClampTest, Promote_OffsetHasMovedBack_WaitsUntilItIsSaved) {
+  ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
+  Run(seconds(11));
+  slave_host_.disk.DenyCreate(PathAtSlave("/config/consumerOffset.json"));
+  ASSERT_EQ(CommitOffset("T", 1).code, ResponseCode::kSuccess);
+  ASSERT_TRUE(Eventually([&] { return OffsetAtSlave() == 1; }));
+  ASSERT_EQ(UpdateConfig(kMaster, kBecomeSlave).code, ResponseCode::kSuccess);
+  EXPECT_TRUE(Eventually(
+      [&] { return UpdateConfig(kSlave, kBecomeMaster).remark.contains("save the consumer offsets"); }));
+  slave_host_.disk.DenyCreate({});
+}
+
 TEST_F(ProgressClampTest, Slave_CommitPastItsQueueWhileTheMasterIsDown_IsLowered) {
   ASSERT_NO_FATAL_FAILURE(StartBothWithOffset3Of10());
   ASSERT_TRUE(Eventually([&] { return MaxOffsetAt(kSlave, 0) == 10; }));

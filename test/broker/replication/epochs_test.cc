@@ -386,6 +386,7 @@ TEST_F(MasterHealthTest, IdleOrBusyOrPaused_IsHealthy) {
 }
 
 TEST_F(MasterHealthTest, LogStalls_IsUnhealthyForThirtySeconds) {
+  sample_.is_master = true;
   sample_.appends_pending = true;
   EXPECT_EQ(After(15), "");
   EXPECT_NE(After(1).find("disk is too slow"), std::string::npos);
@@ -393,7 +394,15 @@ TEST_F(MasterHealthTest, LogStalls_IsUnhealthyForThirtySeconds) {
   EXPECT_EQ(After(1, 1), "");
 }
 
+TEST_F(MasterHealthTest, LogStalls_SlaveReportsItBeforeAMasterWould_ButOnlyWhileItLasts) {
+  sample_.appends_pending = true;
+  EXPECT_EQ(After(8), "");
+  EXPECT_NE(After(1).find("disk is too slow"), std::string::npos);
+  EXPECT_EQ(After(4, 1), "");
+}
+
 TEST_F(MasterHealthTest, RepeatedShortStalls_MakeMasterUnhealthy) {
+  sample_.is_master = true;
   sample_.appends_pending = true;
   EXPECT_EQ(After(10) + After(1, 1), "");
   EXPECT_NE(After(10), "");
@@ -410,6 +419,13 @@ TEST_F(MasterHealthTest, TooFewReplicasFullDiskOrHang_IsUnhealthyUntilResolved) 
   sample_.time += Millis(10'001);
   EXPECT_NE(health_.Evaluate(sample_).find("hang"), std::string::npos);
   EXPECT_EQ(After(1), "");
+}
+
+TEST_F(MasterHealthTest, TooFewReplicas_OnSlowDisks_SlavesGetTimeToSaveTheirFiles) {
+  sample_.too_few_replicas = true;
+  sample_.save_time = Millis(1000);
+  EXPECT_EQ(After(100), "");
+  EXPECT_NE(After(1).find("minInSyncReplicas"), std::string::npos);
 }
 
 TEST_F(MasterHealthTest, FullDisk_MasterReportsItAfterItsSlaves_EvenIfTheStoreRetries) {
