@@ -65,7 +65,8 @@ void RequestDispatcher::Dispatch(const HandlerRow& row, Executor* executor, net:
                        ? "this broker is isolated from its replica group; use another broker"
                        : "this broker has not reached the controllers since it started; use another broker"});
   }
-  if (StoresMessages(row.rule)) {
+  if (StoresMessages(row.rule) ||
+      (row.rule == RoleRule::kPull && replica_.role.stopping() && WaitsForLostPulls(request.command()))) {
     sends_.Track(request);
     if (replica_.role.stopping())
       return Reject(row, request, {proto::ResponseCode::kServiceNotAvailable, "the broker is shutting down"});

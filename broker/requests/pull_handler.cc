@@ -9,6 +9,7 @@
 #include "broker/config/limits.h"
 #include "broker/message/retry_owners.h"
 #include "broker/requests/fenced_consumer.h"
+#include "broker/requests/send_drain.h"
 #include "broker/standby/standby_rules.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
@@ -476,6 +477,8 @@ int64_t PullHandler::BytesBehind(const QueueKey& queue, const store::QueueSlice&
 
 void PullHandler::Wake(PullJob job, ParkedRequests::Reason reason) {
   if (job.request.peer()->closed()) return job.request.Abandon();
+  if (reason == ParkedRequests::Reason::kShutdown && WaitsForLostPulls(job.request.command()))
+    return Reject(job.request, {ResponseCode::kServiceNotAvailable, "the broker is shutting down", {}});
   // Check again, as Apache does: the topic may have been deleted, a permission revoked, or the group's
   // subscription changed.
   if (auto rejection = ValidateAndRefresh(job)) return Reject(job.request, *std::move(rejection));

@@ -14,6 +14,11 @@ constexpr Duration kProducerPauseMin = std::chrono::milliseconds(75);
 
 }  // namespace
 
+bool WaitsForLostPulls(const proto::CommandView& request) {
+  constexpr int32_t kFirstVersionOfJava5 = 413;
+  return request.language == proto::Language::kJava && request.version < kFirstVersionOfJava5;
+}
+
 void SendDrain::Track(net::ServerRequest& request) {
   last_arrival_.store(clock_.Monotonic(), std::memory_order_relaxed);
   request.OnReply([unanswered = unanswered_](int32_t) {});

@@ -9,6 +9,11 @@
 
 namespace orbitmq::broker {
 
+// Whether the sender is a Java 4.x client. If a connection closes while one of its pulls is on the way, it
+// waits for that pull's timeout of 30 seconds. A stopping broker therefore rejects its pulls, after which it
+// pauses, and tracks them like sends (test: SendDrainTest.Java4*).
+bool WaitsForLostPulls(const proto::CommandView& request);
+
 // Tells a stopping broker when it can proceed without leaving a send unanswered. A producer cannot know
 // whether such a send was stored, so it has to fail it or risk a duplicate.
 //

@@ -78,6 +78,19 @@ TEST_F(SendDrainTest, ProducerThatNeverPauses_DelaysTheShutdownByOneSecond) {
   EXPECT_LT(*stopped_after_, Millis(1200));
 }
 
+// After an empty response it would pull again, and wait 30 seconds for the pull that the shutdown cuts off.
+TEST_F(SendDrainTest, Java4Consumer_GetsErrorsThatMakeItPause) {
+  proto::Command pull = PullRequest({.wait = Millis(15'000), .language = proto::Language::kJava});
+  pull.version = 401;
+  const auto parked = caller_->CallAsync(pull, Millis(30'000));
+  Run(Millis(200));
+  BeginShutdown();
+  const auto later = producers_[0]->CallAsync(pull, Millis(30'000));
+  Run(Millis(3000));
+  EXPECT_EQ(parked->value().code, proto::ResponseCode::kServiceNotAvailable);
+  EXPECT_NE(later->value().code, proto::ResponseCode::kPullNotFound);
+}
+
 TEST_F(SendDrainTest, IdleBroker_DoesNotWait) {
   ASSERT_EQ(Send().code, proto::ResponseCode::kSuccess);
   Run(Millis(100));
