@@ -11,7 +11,9 @@ namespace orbitmq::limits {
 
 // The properties of a message, without those that brokers and consumers add (broker/message/admission.h).
 // Larger ones are rejected with MESSAGE_ILLEGAL.
-inline constexpr size_t kProducerPropertiesBytesMax = 30'000;
+inline constexpr size_t kProducerPropertiesBytesMax = 31'000;
+// The same if they contain a NUL byte.
+inline constexpr size_t kBinaryPropertiesBytesMax = 30'000;
 // Compiled filters cached per handler. When it is exceeded, the cache is cleared and refilled on demand.
 inline constexpr size_t kFilterCacheBytesMax = size_t{16} << 20;
 // A parked request counts once more against Limit::kParkedRequests for this much filter memory.

@@ -75,7 +75,11 @@ constexpr size_t AllowedBytes() {
   for (const Allowance& allowance : kAllowances) bytes += allowance.entry_bytes();
   return bytes;
 }
-static_assert(limits::kProducerPropertiesBytesMax + AllowedBytes() <= kPropertiesBytesMax);
+static_assert(limits::kBinaryPropertiesBytesMax + AllowedBytes() <= kPropertiesBytesMax);
+
+// Above that limit, only this much of the allowances may be in use at the send. The rest of the record holds
+// what a retry adds even with the longest names, but not the sum of all allowances.
+constexpr size_t kAllowedAtSendBytes = 560;
 
 // How much of its allowance a property uses. The rest of a longer value, and any repetition, is charged.
 size_t UsedBytes(std::string_view properties, const Allowance& allowance, size_t extra_bytes = 0) {
@@ -98,8 +102,8 @@ size_t BytesBeforeFixedAllowances(std::string_view properties) {
          UsedBytes(properties, kOffsetsAllowance, offsets_bytes);
 }
 
-bool IsWithinLimit(std::string_view properties) {
-  constexpr size_t kLimit = limits::kProducerPropertiesBytesMax;
+bool HasRoomForAllAllowances(std::string_view properties) {
+  constexpr size_t kLimit = limits::kBinaryPropertiesBytesMax;
   // No byte costs more than a comma between light queues.
   if (properties.size() < kLimit / (1 + kLightQueueOffsetBytes)) return true;
   return BytesBeforeFixedAllowances(properties) <= kLimit || ProducerPropertiesBytes(properties) <= kLimit;
@@ -121,12 +125,16 @@ Status AdmitProperties(std::string_view properties, RecordCrc crc) {
             "the properties contain a NUL byte, which a broker with enabledAppendPropCRC=false cannot store "
             "safely; encode the value as text, or move it to the body"};
   }
-  if (IsWithinLimit(properties)) return {};
+  if (HasRoomForAllAllowances(properties)) return {};
+  const bool binary = HasNul(properties);
+  const size_t limit = binary ? limits::kBinaryPropertiesBytesMax : limits::kProducerPropertiesBytesMax;
+  const size_t bytes = std::max(ProducerPropertiesBytes(properties),
+                                binary ? 0 : BytesBeforeFixedAllowances(properties) - kAllowedAtSendBytes);
+  if (bytes <= limit) return {};
   const bool has_light_queues = FindProperty(properties, property::kInnerMultiDispatch).has_value();
   return {StatusCode::kInvalidArgument,
-          StrCat("the message is illegal: its properties need ", ProducerPropertiesBytes(properties),
-                 " bytes, but the limit is ", limits::kProducerPropertiesBytesMax,
-                 "; move large values to the body",
+          StrCat("the message is illegal: its properties need ", bytes, " bytes, but the limit is ", limit,
+                 binary ? " if they contain a NUL byte" : "", "; move large values to the body",
                  has_light_queues ? ", or split the light queues across several messages" : "")};
 }
 

@@ -10,9 +10,9 @@
 // Decides whether properties from a client may enter the log. Threads: any.
 //
 // Invariants:
-//   1. Every copy of a message within limits::kProducerPropertiesBytesMax has room for all properties that
-//      brokers and consumers add, and for a record CRC.
-//   2. Those additions never raise ProducerPropertiesBytes, so such a copy is admitted again.
+//   1. Every copy of a message within limits::kBinaryPropertiesBytesMax has room for all properties that
+//      brokers and consumers add, and for a record CRC. A copy of a larger one omits those that do not fit.
+//   2. Those additions never raise ProducerPropertiesBytes, so the retry of a message is admitted again.
 //   3. Properties with a NUL byte always get a record CRC. Without one, recovery could not tell them from a
 //      sector that a power loss has left unwritten.
 namespace orbitmq::broker {

@@ -17,7 +17,7 @@ namespace orbitmq {
 //
 // Names and values must be non-empty and must not contain the bytes 0x01 or 0x02. The producer rejects names
 // that the protocol reserves, such as `KEYS`, `TAGS` and `DELAY`. The properties of one message may total at
-// most 30,000 bytes, or 32,767 with Apache's brokers.
+// most 31,000 bytes, or 32,767 with Apache's brokers.
 using Properties = std::map<std::string, std::string, std::less<>>;
 
 namespace client {

@@ -12,7 +12,7 @@ namespace {
 
 class AdmissionTest : public PopFixture {
  protected:
-  static constexpr size_t kLimit = limits::kProducerPropertiesBytesMax;
+  static constexpr size_t kLimit = limits::kBinaryPropertiesBytesMax;
 
   static std::string Filler(size_t bytes, char fill = '\0') {
     return "p\001" + std::string(bytes - 3, fill) + "\002";
@@ -33,15 +33,15 @@ class AdmissionTest : public PopFixture {
     options.enabled_append_prop_crc = false;
     Start(options);
   }
-  // Adds as many zeros as the broker admits. With zeros, retries get no exemption from the limit.
+  // Adds as many bytes as the broker admits. With zeros, retries get no exemption from the limit.
   proto::Command SendLargest(SendArguments send) {
     const std::string base = send.properties;
-    send.properties = base + Filler(kPropertiesBytesMax - base.size());
+    send.properties = base + Filler(kPropertiesBytesMax - base.size(), fill_);
     const std::string remark = Send(send).remark;
-    const size_t excess = std::stoul(remark.substr(remark.find("need ") + 5)) - kLimit;
-    send.properties = base + Filler(kPropertiesBytesMax - base.size() - excess + 1);
+    const size_t excess = std::stoul(remark.substr(remark.find("need ") + 5)) - limit_;
+    send.properties = base + Filler(kPropertiesBytesMax - base.size() - excess + 1, fill_);
     EXPECT_EQ(Send(send).code, ResponseCode::kMessageIllegal);
-    send.properties = base + Filler(kPropertiesBytesMax - base.size() - excess);
+    send.properties = base + Filler(kPropertiesBytesMax - base.size() - excess, fill_);
     return Send(send);
   }
   // Waits for a copy, which must have a record CRC and be admissible itself.
@@ -49,7 +49,7 @@ class AdmissionTest : public PopFixture {
     Run(seconds(3));
     const DecodedMessage copy = Decode(Pull({.topic = topic, .offset = offset})).at(0);
     EXPECT_EQ(copy.record_crc, RecordCrcCheck::kMatches) << topic;
-    EXPECT_LE(ProducerPropertiesBytes(copy.properties), kLimit) << topic;
+    EXPECT_LE(ProducerPropertiesBytes(copy.properties), limit_) << topic;
     return copy;
   }
   // Sends the message to its retry topic with the properties that the Java client adds.
@@ -80,7 +80,38 @@ class AdmissionTest : public PopFixture {
     EXPECT_TRUE(FindProperty(retry.properties, property::kPopCk));
     EXPECT_TRUE(FindProperty(CopyIn(DlqTopic(group)).properties, property::kOriginMessageId));
   }
+
+  char fill_ = '\0';
+  size_t limit_ = kLimit;
 };
+
+// The parameter is the character of which the large property consists.
+class LargestMessageTest : public AdmissionTest, public testing::WithParamInterface<char> {
+ protected:
+  LargestMessageTest() {
+    fill_ = GetParam();
+    if (fill_ != '\0') limit_ = limits::kProducerPropertiesBytesMax;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Fill, LargestMessageTest, testing::Values('\0', 'x'));
+
+// Apache's integration tests send the first.
+TEST_F(AdmissionTest, Limit_WithoutZeros_Is31000Bytes) {
+  Start();
+  std::string chinese = "key\001";
+  for (int i = 0; i < 10'240; ++i) chinese += "\u4e2d";
+  for (const std::string& properties : {chinese + "\002", Filler(31'000, 'x')}) {
+    EXPECT_EQ(Send({.properties = properties}).code, ResponseCode::kSuccess);
+    EXPECT_EQ(Send({.properties = properties + "DELAY\0011\002"}).code, ResponseCode::kSuccess);
+    EXPECT_EQ(Send(BatchWith(properties)).code, ResponseCode::kSuccess);
+  }
+  EXPECT_EQ(Send({.properties = Filler(31'001, 'x')}).code, ResponseCode::kMessageIllegal);
+  const std::string longest(255, 'n');
+  EXPECT_FALSE(AdmitProperties(StrCat(Filler(31'000, 'x'), "REAL_TOPIC\001", longest, "\002RETRY_TOPIC\001",
+                                      longest, "\002POP_CK\001", longest.substr(0, 100), "\002"),
+                               RecordCrc::kWhole)
+                   .ok());
+}
 
 TEST_F(AdmissionTest, Limit_IsTheSameForMessagesAndBatchEntries) {
   Start();
@@ -96,14 +127,14 @@ TEST_F(AdmissionTest, Limit_IsTheSameForMessagesAndBatchEntries) {
 
 TEST_F(AdmissionTest, LongOrRepeatedSystemProperties_CountTowardsTheLimit) {
   std::string repeated;
-  while (repeated.size() < kLimit + 100) repeated += "RETRY_TOPIC\001T\002";
+  while (repeated.size() < limits::kProducerPropertiesBytesMax + 100) repeated += "RETRY_TOPIC\001T\002";
   for (const std::string& properties :
-       {repeated, "REAL_TOPIC\001" + std::string(31'000, 't'), "UNIQ_KEY\001" + std::string(16'000, 'k'),
-        "INNER_MULTI_DISPATCH\001" + std::string(2000, ',')})
+       {repeated, "REAL_TOPIC\001" + std::string(32'000, 't'), "UNIQ_KEY\001" + std::string(16'000, 'k'),
+        "INNER_MULTI_DISPATCH\001" + std::string(2100, ',')})
     EXPECT_FALSE(AdmitProperties(properties, RecordCrc::kWhole).ok()) << properties.substr(0, 20);
 }
 
-TEST_F(AdmissionTest, LargestTimerMessage_SurvivesEveryKindOfRetry) {
+TEST_P(LargestMessageTest, Timer_SurvivesEveryKindOfRetry) {
   Start();
   const std::string topic(127, 't');
   ASSERT_EQ(SendLargest({.topic = topic, .properties = "TIMER_DELAY_SEC\0011\002"}).code,
@@ -111,7 +142,7 @@ TEST_F(AdmissionTest, LargestTimerMessage_SurvivesEveryKindOfRetry) {
   ExpectEveryKindOfRetry(topic);
 }
 
-TEST_F(AdmissionTest, LargestDelayedTransactionWithLightQueuesAndALongId_SurvivesEveryKindOfRetry) {
+TEST_P(LargestMessageTest, DelayedTransactionWithLightQueuesAndALongId_SurvivesEveryKindOfRetry) {
   StartWithLightQueues();
   std::string extra = "DELAY\0011\002INNER_MULTI_DISPATCH\001%LMQ%q";
   for (int i = 0; i < 200; ++i) StrAppend(extra, ",%LMQ%q", i);
