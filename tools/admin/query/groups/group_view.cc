@@ -13,7 +13,8 @@ namespace orbitmq::tools {
 namespace {
 
 // Returns the names of the brokers that serve a group. An empty set means any broker.
-Result<std::set<std::string>> NamesOf(Cluster& cluster, const ConsumeStatsQuery& query) {
+Result<std::set<std::string>> NamesOf(Cluster& cluster, const proto::ClusterInfo& view,
+                                      const ConsumeStatsQuery& query) {
   std::vector<std::string> topics = {RetryTopic(query.group), query.topic};
   if (!query.cluster.empty()) topics = {query.cluster};
   std::set<std::string> names;
@@ -23,6 +24,10 @@ Result<std::set<std::string>> NamesOf(Cluster& cluster, const ConsumeStatsQuery&
     if (!route.ok() && (route.status().wire_code() < 0 || !query.cluster.empty())) return route.status();
     if (!route.ok()) continue;
     for (const proto::BrokerData& broker : route->broker_datas) names.insert(broker.broker_name);
+  }
+  for (const auto& [name, members] : view.cluster_addr_table) {
+    if (query.whole_cluster && std::ranges::find_first_of(members, names) != members.end())
+      names.insert(members.begin(), members.end());
   }
   return names;
 }
@@ -146,16 +151,10 @@ Result<proto::ConsumeStats> ConsumeStatsOfGroup(Cluster& cluster, const ConsumeS
 Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStatsQuery& query) {
   const auto view = cluster.View();
   if (!view.ok()) return view.status();
-  auto names = NamesOf(cluster, query);
+  const auto names = NamesOf(cluster, *view, query);
   if (!names.ok()) return names.status();
-  const auto serving = *names;
-  for (const auto& [name, members] : view->cluster_addr_table) {
-    if (query.whole_cluster && std::ranges::find_first_of(members, *names) != members.end())
-      names->insert(members.begin(), members.end());
-  }
   ShownConsumeStats shown;
   std::vector<Endpoint> brokers;
-  std::set<Endpoint> bystanders;  // Not known to serve the group, so their errors do not fail the query.
   for (const auto& [name, broker] : view->broker_addr_table) {
     const auto address = SelectAddress(broker);
     if (!address || (!names->empty() && !names->contains(name))) continue;
@@ -165,13 +164,12 @@ Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStat
                                                  " instead, which may be missing the newest messages"));
     }
     brokers.push_back(*address);
-    if (!serving.empty() && !serving.contains(name)) bystanders.insert(*address);
   }
   for (const std::string& lost : LostBrokers(*view)) {
     cluster.observer().ReportIncomplete(StrCat("broker ", lost, " is down: the lag there is unknown"));
     shown.unknown.push_back(lost);
   }
-  Status first_unreachable;
+  Status first_error;
   const auto responses = cluster.admin().CallAll(&net::AdminStub::GetConsumeStats, brokers, HeaderOf(query));
   for (size_t i = 0; i < responses.size(); ++i) {
     if (responses[i].ok()) {
@@ -179,20 +177,17 @@ Result<ShownConsumeStats> ConsumeStatsToShow(Cluster& cluster, const ConsumeStat
       continue;
     }
     const Status& error = responses[i].status();
+    if (first_error.ok()) first_error = error;
     if (AdminConnection::Unreachable(error)) {
-      if (first_unreachable.ok()) first_unreachable = error;
       cluster.observer().ReportServerFailure(error);
-    } else if (bystanders.contains(brokers[i])) {
-      cluster.observer().ReportIncomplete(StrCat("the lag on one broker is unknown: ", error.text()));
     } else {
-      return error;
+      cluster.observer().ReportIncomplete(StrCat("the lag on one broker is unknown: ", error.text()));
     }
     shown.unknown.push_back(brokers[i].ToString());
   }
   AddUncommitted(cluster, query, brokers, shown.stats);
   shown.brokers = std::move(brokers);
-  if (shown.stats.offset_table.empty())
-    return first_unreachable.ok() ? NoOffsetsError(query) : first_unreachable;
+  if (shown.stats.offset_table.empty()) return first_error.ok() ? NoOffsetsError(query) : first_error;
   return shown;
 }
 
