@@ -214,7 +214,6 @@ orbitmq_module(NAME broker
     replication/epoch_handshake.cc
     replication/log_comparison.cc
     replication/offset_handshake.cc
-    routing/nameserver_list.cc
     routing/route_publisher.cc
     standby/replica_group.cc
     standby/standby_sync.cc

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "broker/failover/replica_dependencies.h"
-#include "broker/routing/nameserver_list.h"
 #include "common/env/async.h"
 #include "common/env/lifetime.h"
 #include "remoting/rpc/rpc_client.h"
+#include "remoting/stubs/nameserver_list.h"
 #include "remoting/stubs/route_resolver.h"
 
 namespace orbitmq::broker {
@@ -25,7 +25,7 @@ class InitialLevel final {
  public:
   struct Dependencies {
     const ReplicaDependencies& broker;
-    const NameserverList& nameservers;
+    const net::NameserverList& nameservers;
     net::RpcClient& rpc;
     net::RouteResolver& resolver;
   };

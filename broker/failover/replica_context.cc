@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "common/base/strings.h"
 #include "remoting/rpc/format_levels.h"
 #include "store/api/store_files.h"
 
@@ -20,18 +22,32 @@ Duration ConnectTimeoutOf(const BrokerOptions& options) {
   return std::min<Duration>(net::RpcClientOptions().connect_timeout, options.register_name_server_period);
 }
 
+// The option has been validated, so parsing fails only if it is empty.
+std::vector<Endpoint> ConfiguredNameservers(const BrokerOptions& options) {
+  const auto configured = ParseEndpoints(options.namesrv_addr);
+  return configured.ok() ? *configured : std::vector<Endpoint>();
+}
+
 }  // namespace
 
 ReplicaContext::ReplicaContext(ReplicaDependencies dependencies)
     : deps(std::move(dependencies)),
       role(deps),
-      nameservers({deps.env, deps.loop, deps.options,
-                   [this](const Endpoint& nameserver) { return publisher.IsRegisteredWith(nameserver); },
-                   [this](const std::vector<Endpoint>& current) {
-                     resolver.SetNamesrvs(current);
-                     publisher.SetNameservers(current);
-                     replicas.PollSoon();
-                   }}),
+      nameservers(
+          {.env = deps.env,
+           .loop = deps.loop,
+           .on_change =
+               [this](const std::vector<Endpoint>& current) {
+                 std::vector<std::string> texts;
+                 for (const Endpoint& endpoint : current) texts.push_back(endpoint.ToString());
+                 deps.env.log().Info("the NameServers' addresses changed", {{"addresses", Join(texts, ";")}});
+                 resolver.SetNamesrvs(current);
+                 publisher.SetNameservers(current);
+                 replicas.PollSoon();
+               },
+           // Clients may still be connected to it, and a DNS server may return only some records.
+           .keeps = [this](const Endpoint& at) { return publisher.IsRegisteredWith(at); }},
+          ConfiguredNameservers(*deps.options.Get())),
       rpc(net::RpcClient::New(
           deps.env,
           {.connect_timeout = ConnectTimeoutOf(*deps.options.Get()),
@@ -75,7 +91,8 @@ void ReplicaContext::SyncTablesNow() {
 }
 
 void ReplicaContext::OptionsChanged() {
-  deps.loop.Post(lifetime_.Guard([this] { nameservers.Refresh(); }));
+  deps.loop.Post(
+      lifetime_.Guard([this] { nameservers.Configure(ConfiguredNameservers(*deps.options.Get())); }));
   publisher.RegisterSoon();
 }
 

@@ -7,7 +7,6 @@
 #include "broker/failover/initial_level.h"
 #include "broker/failover/role_machine.h"
 #include "broker/failover/role_policy.h"
-#include "broker/routing/nameserver_list.h"
 #include "broker/routing/route_publisher.h"
 #include "broker/routing/topic_routes.h"
 #include "broker/standby/pull_redirector.h"
@@ -15,6 +14,7 @@
 #include "broker/standby/send_forwarder.h"
 #include "broker/standby/standby_sync.h"
 #include "remoting/rpc/rpc_client.h"
+#include "remoting/stubs/nameserver_list.h"
 
 namespace orbitmq::broker {
 
@@ -33,7 +33,7 @@ struct ReplicaContext final {
 
   const ReplicaDependencies deps;
   RoleMachine role;
-  NameserverList nameservers;
+  net::NameserverList nameservers;
   const std::unique_ptr<net::RpcClient> rpc;
   net::RouteResolver resolver;
   ReplicaGroup replicas;

@@ -12,6 +12,7 @@
 #include "common/base/endpoint.h"
 #include "orbitmq/admin_client.h"
 #include "remoting/rpc/rpc_client.h"
+#include "remoting/stubs/nameserver_list.h"
 #include "remoting/stubs/route_resolver.h"
 
 namespace orbitmq::client {
@@ -25,10 +26,11 @@ class AdminCore final : public AdminRpc, public std::enable_shared_from_this<Adm
   static Result<std::shared_ptr<AdminCore>> Start(std::shared_ptr<ClientRuntime> runtime,
                                                   AdminClientOptions options);
   AdminCore(std::shared_ptr<ClientRuntime> runtime, AdminClientOptions options,
-            std::vector<Endpoint> namesrvs);
+            const std::vector<Endpoint>& namesrvs);
 
   const AdminClientOptions& options() const { return options_; }
-  const std::vector<Endpoint>& namesrvs() const { return namesrvs_; }
+  // With every address of a host name.
+  std::vector<Endpoint> namesrvs();
   const Namespace& name_space() const { return name_space_; }
   MonoTime Now() const { return runtime_->env().clock().Monotonic(); }
   net::RpcClient& rpc() override { return *rpc_; }
@@ -46,7 +48,7 @@ class AdminCore final : public AdminRpc, public std::enable_shared_from_this<Adm
 
   const std::shared_ptr<ClientRuntime> runtime_;
   const AdminClientOptions options_;
-  const std::vector<Endpoint> namesrvs_;
+  net::NameserverList namesrvs_;  // Owned by the loop, and stopped by Shutdown.
   const Namespace name_space_;
   ClientLog log_;
   std::unique_ptr<net::RpcClient> rpc_;           // Destroyed on the loop, by Shutdown.

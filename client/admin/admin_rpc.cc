@@ -11,6 +11,15 @@ Status AtServer(const Endpoint& server, const Status& error) {
   return named ? error : error.Annotate(address);
 }
 
+std::vector<Endpoint> AdminRpc::AwaitNameservers(net::NameserverList& list) {
+  BlockingWait<std::vector<Endpoint>> wait;
+  loop().Post([&list, timeout = timeout(), done = wait.done()]() mutable {
+    list.WhenResolved(timeout, std::move(done));
+  });
+  auto endpoints = wait.Wait();
+  return endpoints.ok() ? *std::move(endpoints) : std::vector<Endpoint>();
+}
+
 bool AdminRpc::Unreachable(const Status& status) {
   return status.wire_code() < 0 &&
          (status.code() == StatusCode::kUnavailable || status.code() == StatusCode::kTimeout ||

@@ -11,6 +11,7 @@
 #include "common/base/endpoint.h"
 #include "common/env/env.h"
 #include "remoting/rpc/rpc_client.h"
+#include "remoting/stubs/nameserver_list.h"
 
 namespace orbitmq::client {
 
@@ -135,6 +136,9 @@ class AdminRpc {
 
  protected:
   static constexpr size_t kConcurrentCallsMax = 64;
+
+  // The endpoints of a list that the loop owns. Only the first call waits for DNS, at most for timeout().
+  std::vector<Endpoint> AwaitNameservers(net::NameserverList& list);
 
   AdminRpc(Env& env, Duration timeout) : env_(env), timeout_(timeout) {}
   virtual Executor& loop() = 0;  // The loop of rpc().

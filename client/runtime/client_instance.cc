@@ -69,13 +69,23 @@ Status ClientInstance::Open() {
 void ClientInstance::Start() {
   net::RpcClientOptions rpc_options = settings_.RpcOptions(log_);
   rpc_options.backoff_max = kReconnectBackoffMax;
+  namesrvs_ = std::make_unique<net::NameserverList>(
+      net::NameserverList::Dependencies{
+          env(), loop(), [this](const std::vector<Endpoint>& current) { resolver_->SetNamesrvs(current); }},
+      settings_.namesrvs);
+  rpc_options.host_name_of = [this](const Endpoint& to) { return namesrvs_->HostNameOf(to); };
   rpc_ = net::RpcClient::New(env(), std::move(rpc_options), loop());
   net::RouteResolver::Dependencies resolver{env(), loop(), *rpc_, settings_.namesrvs};
-  resolver.preferred = env().NewRandom("namesrv choice").Below(settings_.namesrvs.size());
+  // Also spreads the clients over the addresses of a host name.
+  constexpr size_t kCommonMultipleOfCounts = 840;
+  Random choice = env().NewRandom("namesrv choice");
+  resolver.preferred = choice.Below(settings_.namesrvs.size());
+  resolver.preferred += settings_.namesrvs.size() * choice.Below(kCommonMultipleOfCounts);
   resolver.on_failure = [this](const Endpoint& at, const Status& why) {
     log_.Warn("route query to a NameServer failed", {{"namesrv", at.ToString()}, {"reason", why.ToString()}});
   };
   resolver_ = std::make_unique<net::RouteResolver>(std::move(resolver));
+  namesrvs_->Refresh();
   broker_stub_ = std::make_unique<net::BrokerStub>(*rpc_);
   InstallHandlers();
   last_full_poll_ = Now();
@@ -180,6 +190,7 @@ void ClientInstance::CloseConnections() {
   if (!rpc_) return;
   rpc_->Shutdown();
   broker_stub_.reset();
+  namesrvs_->Stop();
   resolver_.reset();
   rpc_.reset();
 }

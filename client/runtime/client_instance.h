@@ -21,6 +21,7 @@
 #include "remoting/rpc/rpc_client.h"
 #include "remoting/stubs/admin_stub.h"
 #include "remoting/stubs/broker_stub.h"
+#include "remoting/stubs/nameserver_list.h"
 #include "remoting/stubs/route_resolver.h"
 
 namespace orbitmq::client {
@@ -214,6 +215,7 @@ class ClientInstance final : public std::enable_shared_from_this<ClientInstance>
   const std::shared_ptr<ClientRuntime> runtime_;
   const InstanceSettings settings_;
   SharedLog log_;
+  std::unique_ptr<net::NameserverList> namesrvs_;
   std::unique_ptr<net::RpcClient> rpc_;
   std::unique_ptr<net::RouteResolver> resolver_;
   std::unique_ptr<net::BrokerStub> broker_stub_;

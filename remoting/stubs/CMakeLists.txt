@@ -13,4 +13,5 @@ orbitmq_module(NAME stubs
     scale_out_stub.cc
     archive_stub.cc
     console_stub.cc
+    nameserver_list.cc
   DEPS remoting)

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <chrono>
 #include <climits>
+#include <list>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -30,6 +31,8 @@ constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 // File descriptors that connections may not use: one per commit log segment, up to 256 for consume queue
 // files, and some for briefly opened files.
 constexpr rlim_t kDescriptorsForFiles = 4096;
+// How long an address has before the next one is tried beside it, as RFC 8305 recommends.
+constexpr Duration kNextAddressDelay = std::chrono::milliseconds(250);
 constexpr Duration kRejectionLogInterval = std::chrono::seconds(10);
 
 std::string ErrnoText(int error) {
@@ -82,13 +85,27 @@ Socket AcceptSocket(const Socket& listener) { return PrepareSocket(accept(listen
 
 #endif
 
+// Keeps the order within each family, so that a dead family delays the other by only one address.
+SocketAddresses AlternateFamilies(const SocketAddresses& addresses) {
+  SocketAddresses mixed;
+  size_t other_count = 0;
+  for (const SocketAddress& address : addresses) {
+    if (address.storage.ss_family == addresses.front().storage.ss_family) mixed.push_back(address);
+  }
+  for (const SocketAddress& address : addresses) {
+    if (address.storage.ss_family == addresses.front().storage.ss_family) continue;
+    const size_t at = std::min(mixed.size(), 2 * other_count++ + 1);
+    mixed.insert(mixed.begin() + static_cast<std::ptrdiff_t>(at), address);
+  }
+  return mixed;
+}
+
 // A Connect call in progress. It is owned by its deadline timer, so it cannot outlive the loop. Threads: the
 // executor's own.
 class ConnectAttempt final : public std::enable_shared_from_this<ConnectAttempt> {
  public:
   ConnectAttempt(Endpoint to, ThreadExecutor& on, Completion<std::unique_ptr<Connection>> done)
       : to_(std::move(to)), executor_(on), done_(std::move(done)) {}
-  ~ConnectAttempt() { CloseSocket(); }
   ConnectAttempt(const ConnectAttempt&) = delete;
   ConnectAttempt& operator=(const ConnectAttempt&) = delete;
 
@@ -100,75 +117,77 @@ class ConnectAttempt final : public std::enable_shared_from_this<ConnectAttempt>
   void OnResolved(Result<SocketAddresses> addresses, Duration connect_timeout) {
     if (!done_) return;
     if (!addresses.ok()) return Finish(addresses.status());
-    addresses_ = std::move(*addresses);
+    addresses_ = AlternateFamilies(*addresses);
     SetDeadline(connect_timeout);
     TryNext();
   }
 
  private:
+  // A socket that is connecting to one address.
+  struct Candidate {
+    ConnectAttempt& attempt;
+    Socket socket;
+    std::unique_ptr<event, void (*)(event*)> writable{nullptr, event_free};
+  };
+
   void OnDeadline() {
     timer_.Detach();
     if (addresses_.empty()) last_failure_ = "DNS resolution of host '" + to_.host + "' timed out";
     Finish(Status(StatusCode::kUnavailable, last_failure_.empty() ? "timed out" : last_failure_));
   }
 
+  // The earlier candidates stay in the race.
   void TryNext() {
-    CloseSocket();
     while (next_ < addresses_.size()) {
       const SocketAddress address = addresses_[next_++].WithPort(to_.port);
-      socket_ = NewSocket(address.storage.ss_family);
-      if (socket_.fd() < 0) {
-        last_failure_ = ErrnoText(errno);
-        continue;
-      }
-      if (connect(socket_.fd(), address.get(), address.size) == 0) {
-        Succeed();
-        return;
-      }
-      if (errno == EINPROGRESS) {
-        Watch();
-        return;
-      }
-      last_failure_ = std::generic_category().message(errno);
+      Socket socket = NewSocket(address.storage.ss_family);
+      if (socket.fd() >= 0 && connect(socket.fd(), address.get(), address.size) == 0)
+        return Succeed(std::move(socket));
+      if (socket.fd() >= 0 && errno == EINPROGRESS) return Watch(std::move(socket));
+      last_failure_ = ErrnoText(errno);
     }
-    Finish(Status(StatusCode::kUnavailable, last_failure_));
+    if (candidates_.empty()) Finish(Status(StatusCode::kUnavailable, last_failure_));
   }
 
-  void Watch() {
-    event_ = event_new(
-        executor_.loop()->base(), socket_.fd(), EV_WRITE,
-        [](evutil_socket_t, short what, void* self) { static_cast<ConnectAttempt*>(self)->OnEvent(what); },
-        this);
-    ORBITMQ_CHECK(event_ != nullptr, "libevent: out of memory");
-    // Each address gets a share of the time, so that an unresponsive one leaves time for the others.
-    const auto left = std::max<Duration>(deadline_ - SteadyNow(), std::chrono::milliseconds(1));
-    const auto share = left / static_cast<int64_t>(addresses_.size() - next_ + 1);
-    const auto micros = std::chrono::ceil<std::chrono::microseconds>(share).count();
-    const timeval delay = {static_cast<time_t>(micros / 1000000), static_cast<suseconds_t>(micros % 1000000)};
-    event_add(event_, &delay);
+  void Watch(Socket socket) {
+    candidates_.push_back({*this, std::move(socket)});
+    Candidate& candidate = candidates_.back();
+    candidate.writable.reset(event_new(
+        executor_.loop()->base(), candidate.socket.fd(), EV_WRITE,
+        [](evutil_socket_t, short, void* self) {
+          auto& ready = *static_cast<Candidate*>(self);
+          ready.attempt.OnWritable(ready);
+        },
+        &candidate));
+    ORBITMQ_CHECK(candidate.writable != nullptr, "libevent: out of memory");
+    event_add(candidate.writable.get(), nullptr);
+    if (next_ == addresses_.size()) return;
+    // With a short timeout, every address still gets its turn.
+    const Duration share = (deadline_ - SteadyNow()) / static_cast<int64_t>(addresses_.size() - next_ + 1);
+    next_timer_ =
+        executor_.PostAt(SteadyNow() + std::min(share, kNextAddressDelay), [weak = weak_from_this()] {
+          if (const auto self = weak.lock(); self && self->done_) self->TryNext();
+        });
   }
 
-  void OnEvent(short what) {
-    int error = ETIMEDOUT;
-    if ((what & EV_WRITE) != 0) {
-      socklen_t size = sizeof(error);
-      if (getsockopt(socket_.fd(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
-    }
-    if (error == 0) {
-      Succeed();
-    } else {
-      last_failure_ = std::generic_category().message(error);
-      TryNext();
-    }
+  void OnWritable(Candidate& candidate) {
+    Socket socket = std::move(candidate.socket);
+    candidates_.remove_if([&candidate](const Candidate& other) { return &other == &candidate; });
+    int error = 0;
+    socklen_t size = sizeof(error);
+    if (getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+    if (error == 0) return Succeed(std::move(socket));
+    last_failure_ = ErrnoText(error);
+    TryNext();
   }
 
-  void Succeed() {
-    StopWatching();
-    Finish(std::unique_ptr<Connection>(std::make_unique<TcpConnection>(std::move(socket_), executor_)));
+  void Succeed(Socket socket) {
+    Finish(std::unique_ptr<Connection>(std::make_unique<TcpConnection>(std::move(socket), executor_)));
   }
   void Finish(Result<std::unique_ptr<Connection>> result) {
     if (!done_) return;
-    CloseSocket();
+    candidates_.clear();
+    next_timer_.Cancel();
     auto done = std::move(done_);
     // Cancel may release the last reference to this object, a short time after the call.
     timer_.Cancel();
@@ -178,13 +197,6 @@ class ConnectAttempt final : public std::enable_shared_from_this<ConnectAttempt>
       done(result.status().Annotate("cannot connect to " + to_.ToString()));
     }
   }
-  void StopWatching() {
-    if (event_ != nullptr) event_free(std::exchange(event_, nullptr));
-  }
-  void CloseSocket() {
-    StopWatching();
-    socket_.Close();
-  }
 
   const Endpoint to_;
   ThreadExecutor& executor_;
@@ -193,8 +205,8 @@ class ConnectAttempt final : public std::enable_shared_from_this<ConnectAttempt>
   Timer timer_;
   SocketAddresses addresses_;  // Empty until the host is resolved.
   size_t next_ = 0;
-  Socket socket_;
-  event* event_ = nullptr;
+  std::list<Candidate> candidates_;
+  Timer next_timer_;
   std::string last_failure_;
 };
 

@@ -128,6 +128,10 @@ orbitmq_script_test(NAME mqadmin_timers LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_timers_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker mqstore)
+orbitmq_script_test(NAME mqadmin_dns LABEL e2e-long OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_dns_test.py" $<TARGET_FILE:mqnamesrv>
+          $<TARGET_FILE:mqbroker> $<TARGET_FILE:e2e_client> $<TARGET_FILE:mqadmin>
+  TARGETS mqadmin mqnamesrv mqbroker e2e_client)
 orbitmq_script_test(NAME mqadmin_tls LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_tls_test.py"
           "${PROJECT_BINARY_DIR}/bin"

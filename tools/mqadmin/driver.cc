@@ -102,7 +102,7 @@ Result<ClientCredentials> ChooseCredentials(FileSystem& files, const std::string
 // A NameServer returns the same error for a topic whose brokers are all down as for a topic that never
 // existed. Listing the lost brokers lets the user distinguish the two cases.
 Status WithLostBrokers(const Status& status, AdminConnection& admin) {
-  if (status.wire_code() != proto::ResponseCode::kTopicNotExist || admin.name_servers().empty())
+  if (status.wire_code() != proto::ResponseCode::kTopicNotExist || admin.options().name_servers.empty())
     return status;
   const auto view = admin.FetchCluster();
   const std::vector<std::string> lost = view.ok() ? LostBrokers(*view) : std::vector<std::string>();

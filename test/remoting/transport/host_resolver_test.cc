@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "remoting/transport/host_resolver.h"
@@ -157,6 +158,23 @@ TEST_F(SlowDnsConnectTest, LookupSlowerThanTheConnectTimeout_Connects) {
   const Timer release =
       loop_->PostAt(env_->clock().Monotonic() + kConnectTimeout, [dns = dns_] { dns->released.Add(); });
   const Result<Endpoint> peer = connected.Wait();
+  ASSERT_TRUE(peer.ok()) << peer.status().ToString();
+  EXPECT_EQ(*peer, listener_->local());
+}
+
+// A listener whose backlog is full drops new connections without an answer, like a dead address.
+TEST_F(SlowDnsConnectTest, UnresponsiveAddress_DoesNotUseItsShareOfTheTimeout) {
+  Start(kWaitTimeout);
+  const SocketAddress dead = ParseHostAddress("127.0.0.2")->front().WithPort(listener_->local().port);
+  const Socket full(socket(AF_INET, SOCK_STREAM, 0));
+  const Socket waiting(socket(AF_INET, SOCK_STREAM, 0));
+  ASSERT_TRUE(bind(full.fd(), dead.get(), dead.size) == 0 && listen(full.fd(), 0) == 0);
+  ASSERT_EQ(connect(waiting.fd(), dead.get(), dead.size), 0);
+  const auto look_up = [dead](const std::string&) -> Result<SocketAddresses> {
+    return SocketAddresses{dead, ParseHostAddress("127.0.0.1")->front()};
+  };
+  const auto listening = std::exchange(network_, NewTcpNetwork(NullLogger(), {{look_up}, kWaitTimeout}));
+  const Result<Endpoint> peer = ConnectToSlowHost(std::chrono::hours(1)).Wait();
   ASSERT_TRUE(peer.ok()) << peer.status().ToString();
   EXPECT_EQ(*peer, listener_->local());
 }

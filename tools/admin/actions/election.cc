@@ -17,7 +17,7 @@ constexpr Millis kNewMasterPollInterval{50};
 
 // Without this wait, a script's next command would find no master. The election has succeeded regardless.
 void AwaitNewMaster(Cluster& cluster, const ElectionResult& result) {
-  if (cluster.dry_run() || cluster.admin().name_servers().empty()) return;
+  if (cluster.dry_run() || cluster.admin().options().name_servers.empty()) return;
   const Clock& clock = cluster.env().clock();
   const MonoTime deadline = clock.Monotonic() + kNewMasterWaitMax;
   while (clock.Monotonic() < deadline) {

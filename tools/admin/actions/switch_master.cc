@@ -83,7 +83,7 @@ Result<std::vector<ProbedReplica>> FindMembers(Cluster& cluster, const std::stri
   bool any_responded = false;
   std::map<Endpoint, BrokerId> ids;
   std::map<BrokerId, Endpoint> addresses;
-  const std::vector<Endpoint>& servers = cluster.admin().name_servers();
+  const std::vector<Endpoint> servers = cluster.admin().name_servers();
   const auto views = ViewsOf(cluster, broker);
   for (size_t i = 0; i < views.size(); ++i) {
     const Endpoint& server = servers[i];

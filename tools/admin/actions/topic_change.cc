@@ -77,7 +77,7 @@ bool MovesLiteTopics(Cluster& cluster, const std::optional<proto::TopicConfig>& 
                      const proto::TopicConfig& changed) {
   if (!known || !proto::IsLiteParent(*known) || known->write_queue_nums == changed.write_queue_nums)
     return false;
-  if (cluster.admin().name_servers().empty()) return true;
+  if (cluster.admin().options().name_servers.empty()) return true;
   const auto route = cluster.Route(changed.topic_name);
   return !route.ok() || route->broker_datas.size() > 1;
 }
@@ -275,7 +275,7 @@ Result<std::set<std::string>> ClusteringGroupsAt(Cluster& cluster, const std::ve
 Result<std::set<std::string>> ClusteringGroupsOf(Cluster& cluster, const std::string& topic,
                                                  const std::vector<Endpoint>& targets) {
   const std::set<std::string> none;
-  if (cluster.admin().name_servers().empty()) return none;
+  if (cluster.admin().options().name_servers.empty()) return none;
   const auto route = cluster.Route(topic);
   if (route.status().code() == StatusCode::kNotFound) return none;
   const std::vector<Endpoint> holders = route.ok() ? BrokersOfRoute(*route) : std::vector<Endpoint>();

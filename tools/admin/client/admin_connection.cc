@@ -15,6 +15,7 @@ AdminConnection::~AdminConnection() {
   // Shut down the client on its own loop, after pending one-way requests have been sent.
   client::BlockingWait<Done> ended;
   loop_->Post([this, done = ended.done()]() mutable {
+    name_servers_->Stop();
     rpc_->Shutdown();
     done(Done{});
   });
@@ -25,8 +26,13 @@ AdminConnection::~AdminConnection() {
 net::RpcClient& AdminConnection::rpc() {
   if (rpc_ == nullptr) {
     loop_ = env().NewExecutor({.name = "mqadmin", .kind = ExecutorKind::kIo});
+    name_servers_ = std::make_unique<net::NameserverList>(
+        net::NameserverList::Dependencies{
+            env(), *loop_, [this](const std::vector<Endpoint>& current) { resolver_->SetNamesrvs(current); }},
+        options_.name_servers);
     const net::RpcClientOptions rpc_options{
         .tls = options_.tls_context,
+        .host_name_of = [this](const Endpoint& to) { return name_servers_->HostNameOf(to); },
         .sign = net::ExceptPublicQueries(client::NewSigner(options_.credentials)),
         .allow_plaintext_credentials = options_.allow_plaintext};
     rpc_ = NewBusyRetryClient(env(), *loop_, net::RpcClient::New(env(), rpc_options, *loop_),
@@ -42,6 +48,12 @@ net::RpcClient& AdminConnection::rpc() {
   return *rpc_;
 }
 
+std::vector<Endpoint> AdminConnection::name_servers() {
+  if (options_.name_servers.empty()) return {};
+  rpc();
+  return AwaitNameservers(*name_servers_);
+}
+
 Executor& AdminConnection::loop() {
   rpc();
   return *loop_;
@@ -51,7 +63,6 @@ template <class T, class StartOne>
 std::vector<Result<T>> AdminConnection::Resolve(size_t count, StartOne start) {
   if (name_servers().empty())
     return std::vector<Result<T>>(count, Status(StatusCode::kInvalidArgument, kNoNameServer));
-  rpc();
   std::vector<Result<T>> results;
   for (size_t first = 0; first < count; first += kConcurrentCallsMax) {
     std::vector<client::BlockingWait<T>> waits(std::min(kConcurrentCallsMax, count - first));

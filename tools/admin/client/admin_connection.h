@@ -50,7 +50,8 @@ class AdminConnection final : public client::AdminRpc {
   AdminConnection(Env& env, Options options);
   ~AdminConnection() override;
 
-  const std::vector<Endpoint>& name_servers() const { return options_.name_servers; }
+  // With every address of a host name. options() has the names.
+  std::vector<Endpoint> name_servers();
   const Options& options() const { return options_; }
 
   // These read from all NameServers; see net::RouteResolver. An error includes a NameServer's address.
@@ -77,6 +78,7 @@ class AdminConnection final : public client::AdminRpc {
   std::atomic<bool> replay_denials_{false};
   std::set<Endpoint> silent_name_servers_;  // Already reported to the user.
   std::unique_ptr<Executor> loop_;
+  std::unique_ptr<net::NameserverList> name_servers_;  // Owned by the loop.
   std::unique_ptr<net::RpcClient> rpc_;
   std::unique_ptr<net::RouteResolver> resolver_;  // Owned by the loop.
 };

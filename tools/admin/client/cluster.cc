@@ -136,7 +136,7 @@ Result<std::vector<Endpoint>> Cluster::MastersAndSlavesOf(const std::string& clu
 
 ClientOptions Cluster::SdkOptions() const {
   std::vector<std::string> names;
-  for (const Endpoint& server : admin_.name_servers()) names.push_back(server.ToString());
+  for (const Endpoint& server : admin_.options().name_servers) names.push_back(server.ToString());
   ClientOptions options;
   options.namesrv_addr = Join(names, ";");
   options.tls = admin_.options().tls;

@@ -28,7 +28,7 @@ void ApiCall::AddCommand(std::string_view name, const CommandOptions& options) {
     }
   }
   std::vector<std::string> servers;
-  for (const Endpoint& server : admin().name_servers()) servers.push_back(server.ToString());
+  for (const Endpoint& server : admin().options().name_servers) servers.push_back(server.ToString());
   StrAppend(command_, " --namesrvAddr ", ShellWord(Join(servers, ";")));
 }
 

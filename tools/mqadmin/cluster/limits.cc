@@ -32,8 +32,8 @@ Result<std::vector<Endpoint>> ServersToShow(Session& session) {
   auto servers = BrokersAndNameServers(session.cluster());
   // NameServers have no user table.
   if (servers.ok() && session.args().Has("user")) {
-    std::erase_if(*servers, [&session](const Endpoint& server) {
-      return std::ranges::count(session.admin().name_servers(), server) > 0;
+    std::erase_if(*servers, [namesrvs = session.admin().name_servers()](const Endpoint& server) {
+      return std::ranges::count(namesrvs, server) > 0;
     });
   }
   return servers;

@@ -34,7 +34,7 @@ void PrintRejoinCommand(Session& session, const PreparedSwitch& prepared) {
     if (member.id == kMasterId) address = member.address.ToString();
   }
   std::vector<std::string> servers;
-  for (const Endpoint& server : session.admin().name_servers()) servers.push_back(server.ToString());
+  for (const Endpoint& server : session.admin().options().name_servers) servers.push_back(server.ToString());
   const std::string command = StrCat("mqadmin switchMaster -n ", ShellWord(Join(servers, ";")), " -b ",
                                      ShellWord(prepared.broker), " --rejoin ", ShellWord(address));
   std::string text = "When the old master restarts, it serves no clients until you rejoin it as a slave";

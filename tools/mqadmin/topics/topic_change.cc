@@ -209,7 +209,7 @@ Status PrepareTopicList(Session& session, const std::vector<Endpoint>& targets,
     if (checked.ok()) checked = ConfirmRetention(session, targets, topic.topic_name, topic.attributes);
     if (!checked.ok()) return checked;
   }
-  if (cluster.admin().name_servers().empty()) return {};  // An elected master then looks them up.
+  if (cluster.admin().options().name_servers.empty()) return {};  // An elected master then looks them up.
   for (const proto::TopicConfig& topic : body.topic_config_list) {
     auto groups = ClusteringGroupsOf(cluster, topic.topic_name, targets);
     if (!groups.ok()) return groups.status();

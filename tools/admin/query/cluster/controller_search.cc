@@ -86,7 +86,7 @@ std::vector<Endpoint> RankBrokers(const proto::ClusterInfo& view, const ReplicaG
 }  // namespace
 
 Result<std::vector<Endpoint>> ControllerAddresses(Cluster& cluster, const ReplicaGroupFilter& filter) {
-  if (cluster.admin().name_servers().empty()) {
+  if (cluster.admin().options().name_servers.empty()) {
     return UsageError("specify the controllers with -a host:port, or a NameServer with -n host:port");
   }
   const auto view = cluster.View();

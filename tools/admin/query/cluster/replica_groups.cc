@@ -34,7 +34,7 @@ Result<proto::BrokerNames> NamesToShow(Cluster& cluster, const ControllerState& 
   if (filter.broker_name) return proto::BrokerNames{*filter.broker_name};
   if (filter.cluster_name) return ListedNames(cluster, *filter.cluster_name);
   if (leader.is_orbitmq()) return proto::BrokerNames();
-  if (!cluster.admin().name_servers().empty()) return ListedNames(cluster, "");
+  if (!cluster.admin().options().name_servers.empty()) return ListedNames(cluster, "");
   return UsageError(
       "Apache's controller cannot list its replica groups; specify one with -b, or a NameServer with -n");
 }
@@ -80,7 +80,7 @@ Result<proto::ReplicasInfo> FetchReplicaGroup(Cluster& cluster, const std::vecto
 
 std::string ClusterFor(Cluster& cluster, const ControllerState& leader, const ReplicaGroupFilter& filter) {
   const std::string given = filter.cluster_name.value_or("");
-  if (!given.empty() || leader.is_orbitmq() || cluster.admin().name_servers().empty()) return given;
+  if (!given.empty() || leader.is_orbitmq() || cluster.admin().options().name_servers.empty()) return given;
   const auto view = cluster.View();
   if (!view.ok()) return {};
   const auto group = view->broker_addr_table.find(filter.broker_name.value_or(""));

@@ -81,7 +81,7 @@ Result<std::optional<ShownMessage>> FindByOffsetId(Cluster& cluster, const IdQue
 
 Result<ShownMessage> FindById(Cluster& cluster, const IdQuery& query) {
   const std::string& topic = query.topic;
-  const bool has_name_server = !cluster.admin().name_servers().empty();
+  const bool has_name_server = !cluster.admin().options().name_servers.empty();
   auto message = has_name_server ? FindByOffsetId(cluster, query) : std::optional<ShownMessage>();
   if (message.status().wire_code() == proto::ResponseCode::kServiceNotAvailable) return message.status();
   // Like Apache's mqadmin, this also finds a message whose broker or topic the NameServers do not list.
