@@ -11,8 +11,13 @@ endif()
 if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # CCACHE_SLOPPINESS lets ccache cache objects compiled with a precompiled header. GLIBC_TUNABLES backs the
   # compiler's heap with huge pages (decision 0068).
-  set(_ccache env CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1
-    "${CCACHE_PROGRAM}")
+  set(_ccache env CCACHE_SLOPPINESS=pch_defines,time_macros GLIBC_TUNABLES=glibc.malloc.hugetlb=1)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # Unless ccache knows that "c++" is GCC, it rebuilds the precompiled headers in each new build tree, and
+    # then every object that uses them.
+    list(APPEND _ccache CCACHE_COMPILERTYPE=gcc)
+  endif()
+  list(APPEND _ccache "${CCACHE_PROGRAM}")
   set(CMAKE_C_COMPILER_LAUNCHER "${_ccache}" CACHE STRING "" FORCE)
   set(CMAKE_CXX_COMPILER_LAUNCHER "${_ccache}" CACHE STRING "" FORCE)
 endif()
