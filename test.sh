@@ -15,8 +15,8 @@ for argument in "$@"; do
 Usage: ./test.sh [--list] [--junit DIR] [--bare-path] [SUITE | STAGE]...
 
   ./test.sh                  the core suite: build, lint, unit, simulation and end-to-end tests
-  ./test.sh extended         long fault tests, Apache's clients and servers, sanitizers, fuzzers; needs root
-  ./test.sh nightly          what CI runs once a day: containers, platforms, ThreadSanitizer and more
+  ./test.sh extended         linters, long fault tests, Apache's clients and servers; needs root
+  ./test.sh nightly          what CI runs once a day: containers, platforms, sanitizers, fuzzers and more
   ./test.sh release          long campaigns and line coverage; takes hours
   ./test.sh lint unit        only these stages; --list shows all stages
   --junit DIR                also write the results to DIR as JUnit XML

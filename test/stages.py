@@ -55,10 +55,10 @@ class Stage:
 
 SUITES = {
     "core": ("build", "lint", "unit", "sim", "e2e"),
-    "extended": ("format", "e2e-long", "shells", "s3", "interop", "asan", "fuzz"),
+    "extended": ("format", "e2e-long", "shells", "s3", "interop"),
     "nightly": ("install", "console", "dropin", "bare", "containers", "monitoring", "bench-smoke", "golden",
-                "mixed-groups", "more-faults", "s3-servers", "platforms", "clang", "asan-unit", "asan-sim",
-                "injected", "races", "tsan"),
+                "mixed-groups", "more-faults", "s3-servers", "platforms", "clang", "asan", "fuzz",
+                "asan-unit", "asan-sim", "injected", "races", "tsan"),
     "release": ("workflow", "site", "coverage", "power-loss", "disk-errors", "bit-rot", "kill", "failover",
                 "secured", "tiered", "upgrade", "election", "services", "pop", "soak", "year",
                 "long-fuzz", "clang-tests", "bare-core", "tarball", "reproducible", "systemd", "kubernetes"),
@@ -81,7 +81,7 @@ def build(preset, *targets):
     if targets:
         args += ["--target", *targets]
     return [Command(["cmake", "--preset", preset, "-DORBITMQ_BUILD_TESTS=ON"], 5 * MINUTE),
-            Command(args, 40 * MINUTE)]
+            Command(args, 60 * MINUTE)]
 
 
 def has_tests(tree):
