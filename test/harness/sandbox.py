@@ -23,7 +23,8 @@ class Sandbox:
         self.started = []
 
     def start(self, *args, **options):
-        if any(str(word).endswith("/mqbroker") for word in args) and "--standalone" not in args:
+        has_base = "--standalone" in args or any("diskRatioBaseBytes=" in str(word) for word in args)
+        if any(str(word).endswith("/mqbroker") for word in args) and not has_base:
             args = (*args, SHARED_DISK)
         process = Process(*args, timeout=self.timeout, **options)
         self.started.append(process)
