@@ -108,8 +108,8 @@ class FakeBroker:
     def _serve(self, client):
         with contextlib.suppress(OSError):
             while request := self._read(client):
-                if "orbitmqGroupStarts" in request.get("extFields", {}):
-                    continue  # The real broker polls its neighbours.
+                if {"orbitmqGroupStarts", "orbitmqClusteringOnly"} & set(request.get("extFields", {})):
+                    continue  # The real broker asks its neighbours about their groups.
                 self.requests.append(request["code"])
                 if self.response_code is not None:
                     code = SYSTEM_BUSY if len(self.requests) <= self.busy else self.response_code
