@@ -102,7 +102,6 @@ def stages():
     result = [Stage("build", build("release"))]
     result += in_release(("lint", 2, 5), ("unit", 2, 10), ("sim", 2, 20), ("e2e", 3, 10), ("format", 2, 20),
                          ("e2e-long", 4, 20), ("shells", 1, 5), ("s3", 1, 10), ("interop", 1, 30))
-    result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"))
     result += in_release(("install", 2, 15), ("console", 1, 15), ("dropin", 1, 10), ("bare", 1, 35),
                          ("containers", 1, 50), ("monitoring", 1, 15), ("bench-smoke", 1, 5),
                          ("golden", 1, 10), ("mixed-groups", 1, 40), ("more-faults", 2, 20),
@@ -114,7 +113,8 @@ def stages():
                                   Command([sys.executable, "test/lint/counts_test.py", "--clang"], MINUTE),
                                   Command([*check_syntax, *PRODUCT_DIRECTORIES], 20 * MINUTE)]))
     # The injected bugs are compiled into the "asan" tree.
-    result += sanitized(("asan-unit", "unit", "asan"), ("asan-sim", "sim", "asan"),
+    result += sanitized(("asan", "asan", "asan"), ("fuzz", "fuzz", "asan"),
+                        ("asan-unit", "unit", "asan"), ("asan-sim", "sim", "asan"),
                         ("injected", "injected", "asan"), ("races", "races", "tsan"),
                         ("tsan", "tsan", "tsan"))
     result.append(Stage("workflow", [Command(["actionlint"], MINUTE),
