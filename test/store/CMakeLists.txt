@@ -64,7 +64,7 @@ orbitmq_test(NAME store_syscalls_test
   DEPS syscall_faults store store_model sim common temp_directory)
 
 # Crash images taken after disk operations. Each seed counts as one case.
-set(power_loss_images 1500)
+set(power_loss_images 1700)
 if(ORBITMQ_SANITIZE)
   set(power_loss_images 300)
 endif()
