@@ -20,6 +20,7 @@ orbitmq_module(NAME client
     message/outgoing_message.cc
     message/popped_message.cc
     message/received_message.cc
+    message/sharding_key.cc
     message/trace_context.cc
     pop/lite_subscriber.cc
     pop/pop_client.cc

@@ -186,10 +186,10 @@ void CompressBody(const EncodingRules& rules, OutgoingMessage& out) {
   out.sys_flag = WithCompression(out.sys_flag, kind);
 }
 
-bool HasLargeProperties(const Message& message) {
+bool HasLargeProperties(const Message& message, size_t added_bytes) {
   // For the trace context, and for the properties that the SDK and the broker add.
   constexpr size_t kLaterPropertiesBytes = 4096;
-  size_t bytes = kLaterPropertiesBytes + message.tag.size();
+  size_t bytes = kLaterPropertiesBytes + added_bytes + message.tag.size();
   for (const std::string& key : message.keys) bytes += key.size() + 1;
   for (const auto& [name, value] : message.properties) bytes += name.size() + value.size() + 2;
   return bytes > kPropertiesBytesMax;
@@ -211,7 +211,8 @@ void AssignId(const Message& message, UniqueIdGenerator& ids, std::string& id) {
   }
 }
 
-void BuildProperties(const Message& message, std::string_view unique_id, std::string& out) {
+void BuildProperties(const Message& message, std::string_view unique_id, std::string& out,
+                     std::string_view sharding_key) {
   out.clear();
   out.reserve(kUsualPropertiesBytes);
   for (const auto& [name, value] : message.properties) AppendProperty(out, name, value);
@@ -226,6 +227,7 @@ void BuildProperties(const Message& message, std::string_view unique_id, std::st
   }
   if (message.priority) AppendProperty(out, kPriorityProperty, StrCat(*message.priority));
   if (!message.lite_topic.empty()) AppendProperty(out, kLiteTopicProperty, message.lite_topic);
+  if (!sharding_key.empty()) AppendProperty(out, property::kShardingKey, sharding_key);
   AppendProperty(out, property::kUniqueKey, unique_id);
   AppendProperty(out, property::kWaitStoreMsgOk, WaitValueOf(message.wait_store_ok));
 }

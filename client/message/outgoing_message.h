@@ -89,7 +89,7 @@ bool IsCompressible(size_t body_bytes, const Rules& rules) {
 }
 
 // Whether a broker might reject the message for the size of its properties, at least with a trace context.
-bool HasLargeProperties(const Message& message);
+bool HasLargeProperties(const Message& message, size_t added_bytes = 0);
 
 // The message id that Message::idempotency_key becomes.
 std::string IdOfIdempotencyKey(const std::string& key);
@@ -99,8 +99,9 @@ void AssignId(const Message& message, UniqueIdGenerator& ids, std::string& id);
 // The value of the property WAIT.
 constexpr std::string_view WaitValueOf(bool wait_store_ok) { return wait_store_ok ? "true" : "false"; }
 // Replaces `out` with the properties of a valid message, which end with the id and WAIT. They may exceed
-// kPropertiesBytesMax.
-void BuildProperties(const Message& message, std::string_view unique_id, std::string& out);
+// kPropertiesBytesMax. A `sharding_key` must have passed StoresShardingKey.
+void BuildProperties(const Message& message, std::string_view unique_id, std::string& out,
+                     std::string_view sharding_key = {});
 // The inverse, for a message whose own properties have no reserved name. It omits the idempotency key.
 // `message` keeps its topic, and the memory of its body.
 void RestoreMessage(const BatchEntry& entry, Message& message);

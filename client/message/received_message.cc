@@ -5,6 +5,7 @@
 #include <forward_list>
 #include <utility>
 
+#include "client/message/copied_properties.h"
 #include "client/message/received_rep.h"
 #include "common/base/endpoint.h"
 #include "common/base/strings.h"
@@ -264,6 +265,9 @@ std::string_view ReceivedMessage::topic() const { return ReceivedRep::Of(*this).
 std::string_view ReceivedMessage::body() const { return ReceivedRep::Of(*this).body; }
 std::string_view ReceivedMessage::tag() const { return Property(property::kTags).value_or(""); }
 std::string_view ReceivedMessage::keys() const { return Property(property::kKeys).value_or(""); }
+std::string_view ReceivedMessage::sharding_key() const {
+  return Property(property::kShardingKey).value_or("");
+}
 std::optional<std::string_view> ReceivedMessage::Property(std::string_view name) const {
   if (name.empty()) return std::nullopt;
   const ReceivedRep& rep = ReceivedRep::Of(*this);
@@ -304,23 +308,7 @@ Message ReceivedMessage::ToMessage() const {
   for (const std::string_view key : Split(keys(), property::kKeySeparator)) {
     if (!key.empty()) message.keys.emplace_back(key);
   }
-  // Applications may set these properties, but a copy that inherited them would be delayed, dispatched to the
-  // same light queues or fail its checksum.
-  static constexpr std::string_view kDeliveryProperties[] = {property::kInnerMultiDispatch,
-                                                             property::kStartDeliverTime,
-                                                             property::kCheckImmunityTime,
-                                                             property::kTransactionId,
-                                                             property::kTransactionCheckTimes,
-                                                             property::kInnerNum,
-                                                             property::kInnerBase,
-                                                             property::kCrc32,
-                                                             property::kBornHost,
-                                                             kLiteTopicProperty};
-  message.properties = properties();
-  std::erase_if(message.properties, [](const auto& entry) {
-    return !CheckUserProperty(entry.first, entry.second).ok() ||
-           std::ranges::count(kDeliveryProperties, entry.first) > 0;
-  });
+  message.properties = client::CopiedProperties(properties());
   message.flag = flag();
   return message;
 }

@@ -20,14 +20,14 @@ void Accumulator::Start(ClientInstance& instance) {
   lingers_ = context_.options.batch_linger > Millis(0);
 }
 
-void Accumulator::Add(const Message& message, SendRecord&& send) {
+void Accumulator::Add(const Message& message, std::string_view stored_key, SendRecord&& send) {
   const Namespace& name_space = context_.name_space;
   const OutgoingMessage* const other = send.details ? &send.details->message : nullptr;
   const std::string_view body = other != nullptr && !other->body.empty() ? other->body.view() : message.body;
   {
     const MutexLock lock(mutex_);
     AssignId(message, context_.runtime->ids(), id_);
-    BuildProperties(message, id_, properties_);
+    BuildProperties(message, id_, properties_, stored_key);
     RecordQueue& sends =
         name_space.empty() ? inbox_[message.topic] : inbox_[name_space.Qualify(message.topic)];
     // Only an observer needs the exact time. The loop takes the sends within the linger time.

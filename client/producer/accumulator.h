@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "client/producer/send_context.h"
 #include "client/producer/send_record.h"
@@ -25,8 +26,8 @@ class Accumulator final : public std::enable_shared_from_this<Accumulator> {
   ~Accumulator();
 
   // Adds a send with a callback, and encodes its message, which must have passed CheckMessageContents. The
-  // details may have another body for it.
-  void Add(const Message& message, SendRecord&& send);
+  // details may have another body for it. `stored_key` is the sharding key to add to it, if any.
+  void Add(const Message& message, std::string_view stored_key, SendRecord&& send);
   // Adds a send whose details have its completion and, unless it is rejected, its message. `topic` includes
   // the namespace.
   void Add(const std::string& topic, SendRecord&& send);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/producer/async_sends.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/message/received_rep.h"
 #include "client/producer/send_errors.h"
 #include "client/runtime/memory_limits.h"
+#include "common/message/message_codec.h"
 
 namespace orbitmq::client {
 namespace {
@@ -53,8 +55,10 @@ size_t AsyncSends::MemoryOf(const Request& request) const {
   const bool selects = static_cast<bool>(request.options.selector);
   size_t bytes =
       (request.solo ? kSoloOverheadBytes : kRecordOverheadBytes) + (selects ? sizeof(Selection) : 0);
+  const size_t key_bytes = std::min(request.options.sharding_key.size(), kPropertiesBytesMax);
   for (const Message& message : request.messages) {
-    size_t properties = message.tag.size() + message.lite_topic.size() + 2 * message.idempotency_key.size();
+    size_t properties =
+        key_bytes + message.tag.size() + message.lite_topic.size() + 2 * message.idempotency_key.size();
     for (const std::string& key : message.keys) properties += key.size() + sizeof(key);
     for (const auto& entry : message.properties)
       properties += entry.first.size() + entry.second.size() + sizeof(entry);

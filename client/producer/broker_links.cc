@@ -23,6 +23,12 @@ constexpr int kQuickPollBurst = 10;
 
 bool NeedsMixedBatch(const SendRecord& send) { return send.sharing == Sharing::kMixedBatches; }
 
+// Apache's proxy takes a message with a sharding key for a FIFO message, which other topics do not accept. It
+// does not look into batches. Its code is that of any invalid message.
+bool IsRejectedForItsType(const Status& error) {
+  return error.wire_code() >= 0 && error.text().contains("TopicMessageType validate failed");
+}
+
 }  // namespace
 
 BrokerLinks::BrokerLinks(ClientInstance& instance, const SendContext& context,
@@ -81,14 +87,20 @@ void BrokerLinks::Send(const std::shared_ptr<SendBatch>& batch, Completion<net::
   ++batch->history.attempts;
   if (batch->oneway()) return Write(batch, std::move(done));
   health_.BeginRequest(broker, batch->began);
-  auto on_reply =
-      lifetime_.Guard([this, batch, done = std::move(done)](Result<net::SendReply> reply) mutable {
-        if (!reply.ok()) reply = ClassifySendError(reply.status());
-        OnOutcome(*batch, reply.status());
-        if (reply.ok() && reply->header.orbitmq_mixed.value_or(false))
-          connections_[batch->master].mixed_batches_at = instance_.closed_connection_count();
-        done(std::move(reply));
-      });
+  const bool with_key = batch->first().key_hash && !OmitsKey(*batch);
+  auto on_reply = lifetime_.Guard([this, batch, with_key,
+                                   done = std::move(done)](Result<net::SendReply> reply) mutable {
+    if (!reply.ok()) reply = ClassifySendError(reply.status());
+    if (with_key && IsRejectedForItsType(reply.status())) {
+      keyless_topics_.insert(batch->queue.topic);
+      reply =
+          Status(StatusCode::kBusy, reply.status().text()).WithRetriable(true).WithPersisted(Persisted::kNo);
+    }
+    OnOutcome(*batch, reply.status());
+    if (reply.ok() && reply->header.orbitmq_mixed.value_or(false))
+      connections_[batch->master].mixed_batches_at = instance_.closed_connection_count();
+    done(std::move(reply));
+  });
   const SendDetails* const details = batch->first().details.get();
   if (details == nullptr || !details->message.awaits_reply) return Write(batch, std::move(on_reply));
   Register(*batch,
@@ -101,6 +113,14 @@ void BrokerLinks::Send(const std::shared_ptr<SendBatch>& batch, Completion<net::
                       .Annotate("heartbeat before the request failed")
                       .WithPersisted(Persisted::kNo));
            }));
+}
+
+bool BrokerLinks::OmitsKey(const SendBatch& batch) const {
+  if (!batch.first().key_hash) return false;
+  if (keyless_topics_.contains(batch.queue.topic)) return true;
+  // A one-way send would be rejected unnoticed. Only a proxy is both a NameServer and a broker.
+  return batch.oneway() &&
+         std::ranges::count(Split(instance_.namesrv_addr(), ';'), batch.master.ToString()) > 0;
 }
 
 void BrokerLinks::Register(const SendBatch& batch, Completion<Done> done) {
@@ -149,6 +169,7 @@ void BrokerLinks::Write(const std::shared_ptr<SendBatch>& batch, Completion<net:
     header.flag = parts.flag;
     header.sys_flag = parts.sys_flag;
     properties = parts.properties;
+    if (OmitsKey(*batch)) RemoveProperty(properties, property::kShardingKey);
     kind = first.details ? first.details->message.kind : net::SendKind::kSingle;
     const bool separate = first.details && !first.details->message.body.empty();
     body.push_back(separate ? first.details->message.body : Bytes(batch, parts.body));

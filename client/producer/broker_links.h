@@ -57,6 +57,8 @@ class BrokerLinks final {
   // A broker can forward a reply only after it has received a heartbeat on the current connection.
   void Register(const SendBatch& batch, Completion<Done> done);
   void Write(const std::shared_ptr<SendBatch>& batch, Completion<net::SendReply> done);
+  // Whether the send must go without its sharding key, which a proxy would reject.
+  bool OmitsKey(const SendBatch& batch) const;
   void OnOutcome(const SendBatch& batch, const Status& outcome);
   RouteLookup LookupOf(const std::string& topic, bool stale) const;
 
@@ -68,6 +70,7 @@ class BrokerLinks final {
   std::map<std::string, BrokerAddresses> addresses_;  // At the last route change.
   std::map<Endpoint, Connection> connections_;
   std::set<std::string> topics_;
+  std::set<std::string> keyless_topics_;  // Those for which a proxy has rejected a sharding key.
   MonoTime quick_polls_until_{};
   bool has_sent_requests_ = false;
   Lifetime lifetime_;

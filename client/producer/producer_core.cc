@@ -6,6 +6,7 @@
 
 #include "client/message/apache_rules.h"
 #include "client/message/received_rep.h"
+#include "client/message/sharding_key.h"
 #include "client/producer/producer_options.h"
 #include "client/producer/queue_query.h"
 #include "client/producer/queue_selector.h"
@@ -16,6 +17,7 @@
 #include "client/runtime/option_ranges.h"
 #include "common/base/strings.h"
 #include "common/message/limits.h"
+#include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "common/message/recall_handle.h"
 #include "remoting/stubs/recall_error.h"
@@ -90,6 +92,11 @@ void ProducerCore::SetTarget(SendRecord& send, SendOptions& options, std::string
   send.key_hash = HashOfKey(lite_topic.empty() ? options.sharding_key : lite_topic);
   if (!lite_topic.empty()) send.Details().lite_topic = lite_topic;
   if (options.queue) send.Details().queue = name_space_.Qualify(*std::move(options.queue));
+}
+
+void ProducerCore::AdoptKey(std::span<const Message> messages, SendOptions& options) const {
+  // In rocketmq-client-cpp, the property selects no queue.
+  if (!rules_.lenient) AdoptShardingKey(messages, options);
 }
 
 Result<SendRecord> ProducerCore::TargetOf(SendOptions& options, const Message* message,
@@ -168,6 +175,7 @@ void ProducerCore::PrepareBlocking(std::span<Message> messages, SendCall& call) 
     };
   }
   ClientObserver::SendStates observed = async_.BeforeSend({messages, call.half});
+  AdoptKey(messages, call.options);
   if (!observed.empty()) call.positions = observed.front().positions;
   call.done = async_.Track(messages, std::move(observed), call.selector_thread, std::move(call.done));
   call.timeout = TimeoutOf(call.options, options_.send_timeout);
@@ -198,9 +206,11 @@ Status ProducerCore::Submit(const std::shared_ptr<Message>& message, SendCall&& 
   auto target = TargetOf(call.options, message.get(), std::move(call.selector_thread));
   if (!target.ok()) return reject(target.status());
   if (const Status order = CheckOrderable(call.key, *target); !order.ok()) return reject(order);
+  const bool stores_key = StoresShardingKey(call.options.sharding_key, *message);
   auto outgoing = call.half ? EncodeHalfMessage(std::move(*message), options_.group, rules_, runtime_->ids())
                             : EncodeSharedMessage(message, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(NotStored(outgoing.status()));
+  if (stores_key) AppendProperty(outgoing->properties, property::kShardingKey, call.options.sharding_key);
   if (call.mode == SendMode::kBlocking && !call.half && CanBatch(*message, call.options, options_)) {
     target->sharing =
         NeedsMixedBatch(*message, outgoing->sys_flag) ? Sharing::kMixedBatches : Sharing::kOurBrokers;
@@ -231,6 +241,7 @@ void ProducerCore::SubmitBatch(std::vector<Message>& messages, SendCall&& call) 
         {StatusCode::kInvalidArgument,
          "a batch with idempotency keys needs a sharding key, a queue or a selector in SendOptions"});
   }
+  StoreShardingKey(call.options.sharding_key, messages, rules_, *outgoing);
   Enqueue(*std::move(outgoing), *std::move(target), std::move(call));
 }
 
@@ -272,6 +283,7 @@ SendCallback ProducerCore::FailureLogger() const {
 void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallback&& callback) {
   if (!callback) callback = FailureLogger();
   ClientObserver::SendStates observed = async_.BeforeSend({{&message, 1}});
+  AdoptKey({&message, 1}, options);
   const bool solo = !IsBatchable(message, options);
   const Millis timeout = TimeoutOf(options, options_.async_timeout);
   const AsyncSends::Admission admission = async_.Admit({{&message, 1}, options, timeout, solo});
@@ -290,6 +302,7 @@ void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallb
   SetTarget(send, options, message.lite_topic);
   if (!message.idempotency_key.empty()) send.Details().idempotency_key = message.idempotency_key;
   if (message.resend_token.rep) send.Details().resend_token = message.resend_token;
+  if (!ShardingKeyPropertyOf(message).empty()) send.Details().has_key_property = true;
   if (!observed.empty()) send.Details().observed = std::move(observed);
   const auto kept =
       IsKept(message, options, options_) ? std::make_shared<const Message>(std::move(message)) : nullptr;
@@ -302,12 +315,14 @@ void ProducerCore::SendAsync(Message&& message, SendOptions&& options, SendCallb
   const Message& sent = kept ? *kept : message;
   const bool mixed = NeedsMixedBatch(sent, kept ? send.details->message.sys_flag : 0);
   send.sharing = mixed ? Sharing::kMixedBatches : Sharing::kAnyBroker;
-  accumulator_->Add(sent, std::move(send));
+  const std::string_view key = options.sharding_key;
+  accumulator_->Add(sent, StoresShardingKey(key, sent) ? key : std::string_view(), std::move(send));
 }
 
 void ProducerCore::SendBatchAsync(std::vector<Message> messages, SendOptions options, SendCallback callback) {
   if (!callback) callback = FailureLogger();
   ClientObserver::SendStates observed = async_.BeforeSend({messages});
+  AdoptKey(messages, options);
   const auto admission = async_.Admit({messages, options, TimeoutOf(options, options_.async_timeout)});
   const auto send = std::make_shared<AsyncSend>(Message(), std::move(callback));
   send->batch = std::move(messages);
@@ -342,6 +357,7 @@ void ProducerCore::RequestAsync(Message message, SendOptions options, ReplyCallb
 Status ProducerCore::SubmitWithoutCallback(Message message, SendCall&& call) {
   call.timeout = TimeoutOf(call.options, options_.send_timeout);
   ClientObserver::SendStates observed = async_.BeforeSend({{&message, 1}, call.half});
+  if (!options_.ordered) AdoptKey({&message, 1}, call.options);  // It would reject a keyed one-way send.
   const auto admission = async_.Acquire({{&message, 1}, call.options, call.timeout});
   if (!admission.ok()) {
     const auto inline_hooks = [](Task hooks) { hooks(); };
@@ -388,12 +404,15 @@ void ProducerCore::Request(Message message, SendOptions options, Completion<Rece
   };
   const Status open = CheckOpen();
   if (!open.ok()) return reject(open);
+  if (!options_.ordered) AdoptKey({&message, 1}, options);
   auto target = TargetOf(options, &message, std::move(selector_thread));
   if (!target.ok()) return reject(target.status());
   if (const Status order = CheckOrderable(nullptr, *target); !order.ok()) return reject(order);
   const Duration timeout = TimeoutOf(options, options_.send_timeout);
+  const bool stores_key = StoresShardingKey(options.sharding_key, message);
   auto outgoing = EncodeRequest(std::move(message), {client_id(), timeout}, rules_, runtime_->ids());
   if (!outgoing.ok()) return reject(outgoing.status().WithPersisted(Persisted::kNo));
+  if (stores_key) AppendProperty(outgoing->properties, property::kShardingKey, options.sharding_key);
   // The wait for the reply begins on the loop, and limits the send, so that does not join a backlog.
   runtime_->loop().Post([self = shared_from_this(), request = *std::move(outgoing), to = *std::move(target),
                          timeout, observed = std::move(observed), done = std::move(done)]() mutable {

@@ -155,6 +155,8 @@ class ProducerCore final : public InstanceMember, public std::enable_shared_from
   Result<SendRecord> TargetOf(SendOptions& options, const Message* message,
                               SelectorThread selector_thread) const;
   void SetTarget(SendRecord& send, SendOptions& options, std::string_view lite_topic) const;
+  // Calls AdoptShardingKey where the producer's rules allow it.
+  void AdoptKey(std::span<const Message> messages, SendOptions& options) const;
   void BeginDrain(Duration drain);
   void Unregister();
   void FinishShutdown();

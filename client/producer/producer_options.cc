@@ -19,6 +19,7 @@ constexpr Millis kDefaultAsyncTimeout{30'000};
 // Errs on the safe side: brokers act on many such properties only in single sends.
 bool MayInstructBroker(const Properties::value_type& property) {
   const std::string& name = property.first;
+  if (name == property::kShardingKey) return false;
   return name.starts_with('_') || name.starts_with("INNER_") || name.starts_with("TIMER_") ||
          IsReservedProperty(name);
 }

@@ -53,6 +53,7 @@ struct SendDetails {
   Bytes uncompressed_body;
   std::string idempotency_key;
   ResendToken resend_token;
+  bool has_key_property = false;  // The application, not the producer, has set __SHARDINGKEY.
   ClientObserver::SendStates observed;
   OrderedKeys::Ticket ticket;  // Set when an ordered send has failed.
 };

@@ -8,6 +8,7 @@
 #include "client/producer/send_batch.h"
 #include "common/base/injected_bug.h"
 #include "common/base/strings.h"
+#include "common/message/message_properties.h"
 
 namespace orbitmq::client {
 namespace {
@@ -107,6 +108,8 @@ class Callbacks final {
     parts.body = OriginalBodyOf(send);
     Message& message = outcome_.messages.emplace_back(Message{.topic = topic_});
     RestoreMessage(parts, message);
+    if (!send.details || !send.details->has_key_property)
+      message.properties.erase(std::string(property::kShardingKey));
     if (send.details) {
       message.idempotency_key = send.details->idempotency_key;
       message.resend_token = send.details->resend_token;

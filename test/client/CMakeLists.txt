@@ -60,6 +60,7 @@ orbitmq_test(NAME served_client_test
     producer/accumulator_test.cc
     producer/exactly_once_test.cc
     producer/request_test.cc
+    producer/sharding_key_test.cc
     push/broadcast_test.cc
     push/handover_test.cc
     push/ordered_test.cc

@@ -154,9 +154,9 @@ struct ProducerOptions {
   // key are spread evenly over the queues. The blocking sends of several threads share requests only with
   // each other, and never wait for that.
   //
-  // A message is sent alone if a name in Message::properties starts with `_`, `INNER_` or `TIMER_`, or if it
-  // may already be stored (Message::resend_token). To Apache's brokers, so is a blocking send, and a message
-  // that is compressed or delayed or has a priority or a lite topic.
+  // A message is sent alone if a name in Message::properties other than `__SHARDINGKEY` starts with `_`,
+  // `INNER_` or `TIMER_`, or if it may already be stored (Message::resend_token). To Apache's brokers, so is
+  // a blocking send, and a message that is compressed or delayed or has a priority or a lite topic.
   //
   // Each callback receives its own result. If a broker rejects a batch, the producer splits it, so that only
   // the offending message fails.
@@ -188,6 +188,12 @@ struct SendOptions {
 
   // If not empty, selects the queue by hash. Equal keys go to one queue, in call order, as long as the
   // topic's queue count does not change. The mapping matches Java's `SelectMessageQueueByHash`.
+  //
+  // The key is stored in the property `__SHARDINGKEY`, unless the message has that property already or the
+  // key cannot be one: it must be UTF-8 without the bytes 0 to 2, and leave the properties below 28 KB. Pop
+  // consumers receive the messages of a stored key one at a time.
+  //
+  // If nothing else selects the queue, that property does, as in a copy from ReceivedMessage::ToMessage().
   std::string sharding_key{};
 
   // If set, selects the queue. It is called again only if the route changes while the send waits.

@@ -43,6 +43,9 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   // Returns the keys, separated by spaces.
   std::string_view keys() const;
 
+  // Returns the stored SendOptions::sharding_key or a gRPC producer's message group, or an empty string.
+  std::string_view sharding_key() const;
+
   // Returns the user or system property called `name`, or std::nullopt if it is not set.
   std::optional<std::string_view> Property(std::string_view name) const;
 
@@ -95,8 +98,8 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   int32_t sys_flag() const;
 
   // Returns a copy that can be sent again, usually after changing its topic. The copy has the topic, body,
-  // tag, keys, flag and user properties of this message. It has no delay, priority, lite topic or system
-  // properties, so it gets a new message id and starts with no retries.
+  // tag, keys, sharding key, flag and user properties of this message. It has no delay, priority, lite topic
+  // or system properties, so it gets a new message id and starts with no retries.
   Message ToMessage() const;
 
  private:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Automatic batching.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -239,13 +240,39 @@ TEST_F(BatchingTest, SendAsync_QuietKeyBesideAStreamOfFullBatches_GetsItsTurn) {
 
 TEST_F(BatchingTest, SendAsync_PropertyThatBrokersActOn_IsSentAlone) {
   StartBatching(Defaults());
-  for (const char* name : {"INNER_MULTI_DISPATCH", "__STARTDELIVERTIME", "__SHARDINGKEY", "colour"}) {
+  for (const char* name : {"INNER_MULTI_DISPATCH", "__STARTDELIVERTIME", "TIMER_LATER", "colour"}) {
     for (int i = 0; i < 2; ++i)
       SendAsync({.topic = kTopic, .body = "x", .properties = {{name, "1"}}}, {.sharding_key = "k"});
   }
   Run(milliseconds(10));
   EXPECT_EQ(Singles(), 6u);
   EXPECT_EQ(Batches(), 1u);
+}
+
+TEST_F(BatchingTest, SendAsync_ShardingKeyAsAProperty_SharesARequest) {
+  StartBatching();
+  for (int i = 0; i < 10; ++i)
+    SendAsync({.topic = kTopic, .body = "x", .properties = {{"__SHARDINGKEY", "k"}}});
+  Run(milliseconds(50));
+  EXPECT_EQ(Singles(), 0u);
+  EXPECT_EQ(Batches(), 1u);
+}
+
+TEST_F(BatchingTest, Send_ProxyRejectsTheShardingKey_IsRepeatedWithoutIt) {
+  StartBatching(Defaults());
+  a_->fake.Override(RequestCode::kSendMessageV2, [](const proto::CommandView& request) {
+    const auto header =
+        proto::DecodeHeader<proto::SendMessageRequestHeader>(request, proto::NameForm::kShort);
+    std::optional<net::Response> reply;
+    if (FindProperty(header->properties, property::kShardingKey)) {
+      reply =
+          FakeReply(ResponseCode::kMessageIllegal,
+                    "TopicMessageType validate failed, the expected type is NORMAL, but actual type is FIFO");
+    }
+    return reply;
+  });
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(Send(NewMessage("x"), {.sharding_key = "k"}).ok());
+  EXPECT_EQ(Singles(), 3u) << "only the first attempt has the key";
 }
 
 TEST_F(BatchingTest, SendAsync_OneBrokerHangs_IsLeftLongBeforeTheTimeout) {
