@@ -169,9 +169,12 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/messages/bench.cc
     mqadmin/messages/compaction.cc
     mqadmin/messages/consume.cc
+    mqadmin/messages/json_lines.cc
+    mqadmin/messages/last_messages.cc
     mqadmin/messages/message.cc
     mqadmin/messages/message_print.cc
     mqadmin/messages/produce.cc
+    mqadmin/messages/produce_options.cc
     mqadmin/messages/send.cc
     mqadmin/messages/timer.cc
     mqadmin/messages/trace.cc
@@ -209,6 +212,8 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/setup/cluster_join.cc
     mqadmin/setup/cluster_layout.cc
     mqadmin/setup/init_cluster.cc
+    mqadmin/text/input_file.cc
+    mqadmin/text/line_ranges.cc
     mqadmin/text/line_source.cc
     mqadmin/text/output.cc
     mqadmin/text/plain_table.cc

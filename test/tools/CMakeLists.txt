@@ -93,6 +93,9 @@ orbitmq_script_test(NAME mqadmin_redelivery LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_redelivery_test.py"
           "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker group_member)
+orbitmq_script_test(NAME mqadmin_dump LABEL e2e OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_dump_test.py" "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_input LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_input_test.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)

@@ -5,8 +5,11 @@
 // no message has to be sent back, and without -g no state is left on the broker. With -g, the command resumes
 // from the group's offsets and commits the messages that have reached the reader of its output.
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "common/base/strings.h"
 #include "common/filter/message_filter.h"
@@ -17,6 +20,7 @@
 #include "tools/admin/query/messages/queue_reading.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
+#include "tools/mqadmin/messages/last_messages.h"
 #include "tools/mqadmin/print/line_format.h"
 #include "tools/mqadmin/print/message_printer.h"
 #include "tools/mqadmin/session/election_wait.h"
@@ -44,18 +48,25 @@ struct OpenQueue {
 
 struct ConsumeOptions {
   QueuePosition from = QueueEdge::kFirst;
+  std::optional<int64_t> offset;  // Replaces `from`.
+  std::optional<int64_t> last;    // So does this.
+  QueuePosition end = QueueEdge::kEnd;
+  std::string broker_name;  // Empty for all.
+  std::optional<int32_t> queue_id;
   LineFormat format;
   std::string group;       // Empty without -g.
   std::string lite_topic;  // Empty without -l.
   std::string expression;
-  FilterRef filter;  // Brokers compare only the hashes of tags.
+  FilterRef filter;  // Brokers compare only the hashes of tags, and need not support SQL.
+  bool sql = false;
   int64_t left = INT64_MAX;
   bool until_end = false;
 };
 
-Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
+Status ParseConsumeRange(Session& session, ConsumeOptions& options) {
   const Arguments& args = session.args();
-  ConsumeOptions options;
+  if (args.Has("from") + args.Has("offset") + args.Has("last") > 1)
+    return UsageError("--from, --offset and --last are mutually exclusive");
   const std::string from = args.Text("from", "first");
   if (from == "last") {
     options.from = QueueEdge::kEnd;
@@ -64,6 +75,28 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
     if (!time.ok()) return UsageError(StrCat("--from must be first, last or a time: ", time.status().text()));
     options.from = *time;
   }
+  options.offset = args.OptionalNumber<int64_t>("offset");
+  options.last = args.OptionalNumber<int64_t>("last");
+  options.broker_name = args.Text("brokerName");
+  options.queue_id = args.OptionalNumber<int32_t>("queueId");
+  if (options.offset.value_or(0) < 0) return UsageError("--offset must not be negative");
+  if (options.last.value_or(1) < 1) return UsageError("--last must be at least 1");
+  if ((options.offset || options.last) && args.Has("consumerGroup") && !session.dry_run())
+    return UsageError("--offset and --last would move the group's offsets; omit -g, or add --dry-run");
+  options.until_end = args.Has("until-end") || args.Has("before");
+  if (!args.Has("before")) return {};
+  const int64_t before_ms = args.Time("before", 0);
+  const int64_t* const from_ms = std::get_if<int64_t>(&options.from);
+  if (from == "last" || (from_ms != nullptr && *from_ms >= before_ms))
+    return UsageError("--from must be earlier than --before");
+  options.end = before_ms;
+  return {};
+}
+
+Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
+  const Arguments& args = session.args();
+  ConsumeOptions options;
+  if (Status range = ParseConsumeRange(session, options); !range.ok()) return range;
   auto format = LineFormat::Parse(args.Text("format", "%b\\n"));
   if (!format.ok()) return format.status().Annotate("--format");
   if (args.Has("format") && session.out().json())
@@ -75,13 +108,23 @@ Result<ConsumeOptions> ParseConsumeOptions(Session& session) {
     if (Status valid = CheckLiteTopicName(options.lite_topic); !valid.ok()) return valid;
   }
   options.expression = args.Text("subExpression", "*");
-  auto filter = NewFilter(args.Text("topic"), options.expression, kExpressionTypeTag);
-  if (!filter.ok()) return filter.status();
+  options.sql = args.Has("sql");
+  if (options.sql && args.Has("subExpression")) return UsageError("use either --subExpression or --sql");
+  if (options.sql && args.Text("sql").empty()) return UsageError("--sql must not be empty");
+  auto filter = options.sql ? NewFilter(args.Text("topic"), args.Text("sql"), kExpressionTypeSql92)
+                            : NewFilter(args.Text("topic"), options.expression, kExpressionTypeTag);
+  if (!filter.ok()) return options.sql ? filter.status().Annotate("--sql") : filter.status();
   options.filter = *std::move(filter);
   if (args.Has("count")) options.left = args.Number("count", 0);
   if (options.left < 1) return UsageError("--count must be at least 1");
-  options.until_end = args.Has("until-end");
   return options;
+}
+
+bool IsSelected(const ConsumeOptions& options, const ShownMessage& message) {
+  if (options.filter == nullptr) return true;
+  // The view of a message in a batch has the properties of the batch.
+  if (options.sql) return options.filter->MatchesProperties(PropertiesFromMap(message.properties));
+  return options.filter->MatchesProperties(message.view.properties);
 }
 
 // Two readers that share a group's offsets would each miss the messages that the other commits.
@@ -100,12 +143,20 @@ Status CheckGroupOffline(Session& session, const std::string& group) {
 }
 
 Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
-  if (options.until_end) {
-    const auto end = OffsetAt(session.cluster(), queue.span, QueueEdge::kEnd);
+  if (options.until_end || options.last) {
+    const auto end = OffsetAt(session.cluster(), queue.span, options.end);
     if (!end.ok()) return end.status();
     queue.span.end = *end;
   }
-  if (!options.group.empty()) {
+  if (options.offset) {
+    const auto end = OffsetAt(session.cluster(), queue.span, QueueEdge::kEnd);
+    if (!end.ok()) return end.status();
+    queue.span.begin = *options.offset;
+    if (*options.offset <= *end) return {};
+    return {StatusCode::kNotFound,
+            StrCat("offset ", *options.offset, " is past the end of the queue, which is at ", *end)};
+  }
+  if (!options.group.empty() && !options.last) {
     proto::QueryConsumerOffsetRequestHeader header;
     header.consumer_group = options.group;
     header.topic = queue.span.queue.topic;
@@ -117,6 +168,8 @@ Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
     if (!known.ok()) return known.status();
     if (known->has_value()) {
       queue.committed = queue.span.begin = **known;
+      // A group that is already past --before must not be moved back.
+      if (std::holds_alternative<int64_t>(options.end)) queue.span.end = std::max(queue.span.end, **known);
       return {};
     }
   }
@@ -128,8 +181,25 @@ Status Open(Session& session, const ConsumeOptions& options, OpenQueue& queue) {
 
 Result<std::vector<QueueSpan>> QueuesToRead(Cluster& cluster, const std::string& topic,
                                             const ConsumeOptions& options) {
-  if (options.lite_topic.empty()) return ReadableQueues(cluster, topic, topic);
-  return ReadableLiteQueues(cluster, {topic, options.lite_topic});
+  auto spans = options.lite_topic.empty() ? ReadableQueues(cluster, topic, topic)
+                                          : ReadableLiteQueues(cluster, {topic, options.lite_topic});
+  if (!spans.ok() || spans->empty()) return spans;
+  std::erase_if(*spans, [&options](const QueueSpan& span) {
+    return (options.queue_id && span.queue.queue_id != *options.queue_id) ||
+           (!options.broker_name.empty() && span.queue.broker_name != options.broker_name);
+  });
+  if (spans->empty()) {
+    return Status(StatusCode::kNotFound,
+                  StrCat("topic ", topic, " has no readable queue",
+                         options.queue_id ? StrCat(" ", *options.queue_id) : "",
+                         options.broker_name.empty() ? "" : StrCat(" on broker ", options.broker_name),
+                         "; see mqadmin topicStatus -t ", ShellWord(topic)));
+  }
+  if (options.offset && spans->size() > 1)
+    return UsageError(
+        StrCat("--offset needs one queue, but ", spans->size(),
+               " are selected; add --queueId, and --brokerName if the topic is on several brokers"));
+  return spans;
 }
 
 // Waits until the reader of the output has read what was flushed.
@@ -173,6 +243,7 @@ class TopicReader final {
       if (!offline.ok()) return offline;
     }
     if (Status opened = OpenQueues(); !opened.ok()) return opened;
+    if (Status found = FindLastMessages(); !found.ok()) return found;
     while (options_.left > 0 && !session_.Interrupted()) {
       if (election_.possible() && session_.env().clock().Monotonic() >= next_route_) FollowMasters();
       const auto moved = Round();
@@ -194,6 +265,7 @@ class TopicReader final {
   }
 
  private:
+  std::string group() const { return options_.group.empty() ? kToolsGroup : options_.group; }
   bool commits() const { return !options_.group.empty() && !session_.dry_run(); }
   bool awaits_reader() const { return commits() && session_.process().output_state != nullptr; }
 
@@ -222,6 +294,15 @@ class TopicReader final {
     std::erase_if(queues_,
                   [&](const OpenQueue& queue) { return unreachable.contains(queue.span.queue.broker_name); });
     return queues_.empty() ? session_.server_failure() : Status();
+  }
+
+  Status FindLastMessages() {
+    if (!options_.last) return {};
+    std::vector<QueueSpan*> spans;
+    for (OpenQueue& queue : queues_) spans.push_back(&queue.span);
+    const auto matches = [this](const ShownMessage& message) { return IsSelected(options_, message); };
+    return NarrowToLastMessages(session_.cluster(), {*options_.last, group(), options_.expression, matches},
+                                spans);
   }
 
   bool Retry(const Status& failure) {
@@ -265,12 +346,11 @@ class TopicReader final {
       if (queue.exhausted && group_exists) continue;
       const int64_t count = std::min({kPullCount, options_.left});
       polled.push_back(&queue);
-      calls.emplace_back(queue.span.broker,
-                         PullHeader({.queue = queue.span.queue,
-                                     .offset = queue.span.begin,
-                                     .count = static_cast<int32_t>(count),
-                                     .expression = options_.expression,
-                                     .group = options_.group.empty() ? kToolsGroup : options_.group}));
+      calls.emplace_back(queue.span.broker, PullHeader({.queue = queue.span.queue,
+                                                        .offset = queue.span.begin,
+                                                        .count = static_cast<int32_t>(count),
+                                                        .expression = options_.expression,
+                                                        .group = group()}));
     }
     Status failure;
     bool moved = false;
@@ -315,7 +395,7 @@ class TopicReader final {
       queue.span.begin = next;
       return {};
     }
-    const bool with_properties = session_.out().json() || options_.format.NeedsProperties();
+    const bool with_properties = session_.out().json() || options_.sql || options_.format.NeedsProperties();
     auto records = DecodeMessages(reply.body.view(), queue.span.queue.broker_name, kPlainBodyBytesMax,
                                   with_properties ? PropertyUse::kMap : PropertyUse::kNone);
     if (!records.ok()) return records.status();
@@ -323,8 +403,7 @@ class TopicReader final {
       const int64_t offset = message.OffsetIn(queue.span.queue.topic);
       if (options_.left == 0) return {};
       if (options_.until_end && offset >= queue.span.end) break;
-      if (options_.filter != nullptr && !options_.filter->MatchesProperties(message.view.properties))
-        continue;
+      if (!IsSelected(options_, message)) continue;
       Write(message);
       --options_.left;
       queue.span.begin = offset + 1;
@@ -414,10 +493,17 @@ constexpr CliOption kConsume[] = {
      "resume from this group's offsets and commit progress (default: commit nothing)"},
     {"s", "from", ValueKind::kText, Need::kOptional,
      "start position if there is no committed offset: first, last or a time such as -10m (default: first)"},
+    {"", "last", ValueKind::kLong, Need::kOptional, "start with this many of the newest matching messages"},
+    {"b", "brokerName", ValueKind::kBroker, Need::kOptional, "read only the queues on this broker"},
+    {"i", "queueId", ValueKind::kInt, Need::kOptional, "read only the queues with this id"},
+    {"o", "offset", ValueKind::kLong, Need::kOptional, "start at this offset of a single queue"},
+    {"", "before", ValueKind::kTime, Need::kOptional,
+     "read only the messages stored before this time; implies --until-end"},
     {"c", "count", ValueKind::kLong, Need::kOptional, "exit after this many messages (default: unlimited)"},
     {"e", "until-end", ValueKind::kFlag, Need::kOptional, "exit at the current end of the topic"},
     {"x", "subExpression", ValueKind::kText, Need::kOptional,
      "tag filter, such as 'TagA || TagB' (default: all tags)"},
+    {"", "sql", ValueKind::kText, Need::kOptional, "SQL92 filter on the properties, such as 'weight > 30'"},
     {"f", "format", ValueKind::kText, Need::kOptional,
      "output format: %t topic, %B broker, %q queue, %o offset, %k keys, %g tag, %p properties, %b body, %d "
      "store time, %s size, %i message id (default: %b\\n)"}};

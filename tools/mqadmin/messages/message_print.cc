@@ -47,10 +47,13 @@ enum class BodyForm : uint8_t { kShown, kOmitted };
 
 void PrintMessages(Session& session, const std::vector<ShownMessage>& messages, BodyForm form) {
   for (const ShownMessage& message : messages) {
+    if (session.out().json()) {
+      session.out().Stream("found", MessageJson(message));
+      continue;
+    }
     session.out().Line(
         StrCat("MSGID: ", message.Id(), " ", MessageText(message),
                " BODY: ", form == BodyForm::kShown ? ReplaceInvalidUtf8(message.body) : "NOT PRINT BODY"));
-    session.out().Append("found", MessageJson(message));
   }
 }
 

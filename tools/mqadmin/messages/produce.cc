@@ -1,173 +1,94 @@
 // SPDX-License-Identifier: Apache-2.0
-// The produce command (an OrbitMQ extension): sends each line of standard input as a message.
+// The produce command (an OrbitMQ extension): sends each line of its input as a message.
 #include <algorithm>
 #include <functional>
-#include <iterator>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "client/message/apache_rules.h"
 #include "common/base/strings.h"
 #include "common/config/text_file.h"
-#include "common/message/lite_topic.h"
+#include "common/message/message_properties.h"
 #include "orbitmq/producer.h"
 #include "tools/admin/actions/sending.h"
 #include "tools/admin/preview/change_checks.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/admin/text/plural.h"
-#include "tools/mqadmin/print/line_format.h"
+#include "tools/mqadmin/messages/produce_options.h"
 #include "tools/mqadmin/print/send_report.h"
 #include "tools/mqadmin/session/election_wait.h"
 #include "tools/mqadmin/session/session.h"
+#include "tools/mqadmin/text/input_file.h"
 #include "tools/mqadmin/text/line_source.h"
 
 namespace orbitmq::tools {
 namespace {
 
 constexpr size_t kBodyBytesMax = size_t{4} << 20;
+// JSON needs up to six bytes for each byte of the body. The rest is for the properties.
+constexpr size_t kDumpLineBytesMax = 7 * kBodyBytesMax;
 constexpr Millis kInterruptPollInterval{200};
-constexpr int64_t kRateMax = 1'000'000;
-constexpr int64_t kInFlightSendsMax = 8192;
 
 constexpr TableFormat kHandles = {"recallHandles", "%-8s %s%n", "%-8s %s%n", "#Line|#Recall Handle"};
 
-// The settings that apply to every message.
-struct ProduceOptions {
-  Message message;        // Template without a body.
-  std::string separator;  // If not empty, each line begins with a key.
-  bool by_key = false;
-  bool raw = false;
-  int64_t rate = 0;  // Messages per second; 0 = no limit.
-  int64_t in_flight = kInFlightSendsMax;
-};
-
 double SecondsSince(Session& session, MonoTime begin) {
   return std::chrono::duration<double>(session.env().clock().Monotonic() - begin).count();
-}
-
-Status AddProperties(std::string_view text, Properties& properties) {
-  for (const std::string_view piece : Split(text, ',')) {
-    const size_t equals = piece.find('=');
-    if (equals == std::string_view::npos) {
-      return UsageError(StrCat("--properties: '", Printable(piece), "' is not of the form name=value"));
-    }
-    const std::string_view name = piece.substr(0, equals);
-    const std::string_view value = piece.substr(equals + 1);
-    if (name == kLiteTopicProperty) return UsageError("--properties: set the lite topic with -l");
-    if (Status valid = CheckUserProperty(name, value); !valid.ok()) return valid;
-    if (!properties.emplace(name, value).second) {
-      return UsageError(StrCat("--properties: ", Printable(name), " is specified more than once"));
-    }
-  }
-  return {};
-}
-
-Status CheckLiteOptions(const Arguments& args) {
-  if (!args.Has("liteTopic")) return {};
-  for (const char* other : {"by-key", "delay", "deliver-at", "deliver-after"}) {
-    if (args.Has(other)) return UsageError(StrCat("--liteTopic cannot be combined with --", other));
-  }
-  return CheckLiteTopicName(args.Text("liteTopic"));
-}
-
-Result<ProduceOptions> ParseProduceOptions(const Arguments& args) {
-  if (Status valid = CheckLiteOptions(args); !valid.ok()) return valid;
-  ProduceOptions settings;
-  settings.message.lite_topic = args.Text("liteTopic");
-  settings.message.topic = args.Text("topic");
-  settings.message.tag = args.Text("tags");
-  const std::string keys = args.Text("key");
-  for (const std::string_view key : Split(keys, ' ')) {
-    if (!key.empty()) settings.message.keys.emplace_back(key);
-  }
-  if (args.Has("properties")) {
-    if (Status added = AddProperties(args.Text("properties"), settings.message.properties); !added.ok()) {
-      return added;
-    }
-  }
-  const int64_t delay = args.Number("delay", 0);
-  if (delay < 0 || delay > 18) return UsageError("--delay must be between 0 and 18");
-  settings.message.delay_level = static_cast<int32_t>(delay);
-  const auto time = ReadDeliveryTime(args);
-  if (!time.ok()) return time.status();
-  if (delay != 0 && (args.Has("deliver-at") || args.Has("deliver-after"))) {
-    return UsageError("--delay cannot be combined with --deliver-at or --deliver-after");
-  }
-  settings.message.deliver_at = time->at;
-  settings.message.deliver_after = time->after;
-  auto separator = Unescape(args.Text("key-separator"));
-  if (!separator.ok()) return separator.status().Annotate("--key-separator");
-  if (args.Has("key-separator") && separator->empty()) {
-    return UsageError("--key-separator must not be empty; write a space as \\x20 and a tab as \\t");
-  }
-  settings.separator = *std::move(separator);
-  if (args.Has("key") && !settings.separator.empty()) {
-    return UsageError("--key and --key-separator are mutually exclusive");
-  }
-  settings.raw = args.Has("raw");
-  settings.by_key = args.Has("by-key");
-  if (settings.by_key && settings.separator.empty() && settings.message.keys.empty()) {
-    return UsageError("--by-key requires --key-separator or --key");
-  }
-  settings.rate = args.Number("rate", 0);
-  if (args.Has("rate") && (settings.rate < 1 || settings.rate > kRateMax)) {
-    return UsageError(StrCat("--rate must be between 1 and ", kRateMax, " messages per second"));
-  }
-  settings.in_flight = args.Number("in-flight", kInFlightSendsMax);
-  if (settings.in_flight < 1 || settings.in_flight > kInFlightSendsMax) {
-    return UsageError(StrCat("--in-flight must be between 1 and ", kInFlightSendsMax));
-  }
-  return settings;
-}
-
-Result<Message> MessageOf(const ProduceOptions& settings, std::string line) {
-  Message message = settings.message;
-  if (settings.separator.empty()) {
-    message.body = std::move(line);
-    return message;
-  }
-  auto keyed = SplitKey(line, settings.separator);
-  if (!keyed.ok()) return keyed.status();
-  if (keyed->body.empty()) {
-    return Status(StatusCode::kFailedPrecondition, "empty body after the key");
-  }
-  message.keys = {std::move(keyed->key)};
-  message.body = std::move(keyed->body);
-  return message;
 }
 
 // Converts input lines to messages. Run calls `send` with each message and its line number until the input
 // ends or `send` returns false.
 class LineFeed final {
  public:
-  // `on_poll` is called before each read, and periodically while waiting for input.
-  LineFeed(Session& session, const ProduceOptions& settings, std::function<void()> on_poll)
+  // Reads standard input if `file` has no stream. `on_poll` is called before each read, and periodically
+  // while waiting for input.
+  LineFeed(Session& session, const ProduceOptions& settings, const InputFile& file,
+           std::function<void()> on_poll)
       : session_(session),
         settings_(settings),
+        file_(file),
         on_poll_(std::move(on_poll)),
-        lines_(session.input(), kBodyBytesMax, [this] { return MayRead(); }) {}
+        lines_(file.stream ? *file.stream : session.input(),
+               settings.dump ? kDumpLineBytesMax : kBodyBytesMax, [this] { return MayRead(); }) {}
 
   template <class Send>
   Status Run(Send send) {
-    while (true) {
+    while (lines_.number() < settings_.lines.last()) {
       if (session_.Interrupted()) return {StatusCode::kCancelled, kInterrupted};
       auto line = lines_.Next();
       if (!line.ok()) return line.status();
-      if (!line->has_value()) return {};
+      if (!line->has_value()) break;
+      read_bytes_ += std::ssize(**line) + 1;
+      if (!settings_.lines.Contains(lines_.number())) continue;
       if (Status text = Clean(**line); !text.ok()) return text;
       if ((*line)->empty()) {
         ++empty_;
         continue;
       }
-      auto message = MessageOf(settings_, **std::move(line));
+      if (next_index_ == 0 && !settings_.dump && !settings_.raw && LooksLikeDumpLine(**line))
+        session_.Warn(
+            "the input looks like a dump; without --dump, each whole line becomes a message's body");
+      auto message = MessageOfLine(settings_, **std::move(line));
       if (!message.ok()) return message.status().Annotate(StrCat("line ", lines_.number()));
-      if (!session_.dry_run()) Throttle();
+      Throttle();
       if (!send(*std::move(message), lines_.number())) return {};
     }
+    finished_ = true;
+    return {};
   }
   // The number of empty lines. They are skipped, because a message needs a body.
   int64_t empty() const { return empty_; }
+  // Whether all selected lines were passed to `send`.
+  bool finished() const { return finished_; }
+  std::string Progress(int64_t sent) const {
+    const double rate = static_cast<double>(sent) / SecondsSince(session_, begin_);
+    std::string text = StrCat(sent, " sent, ", JavaFixed(rate, 0), " msgs/s");
+    if (file_.bytes > 0)
+      StrAppend(text, ", ", std::min<int64_t>(100, 100 * read_bytes_ / file_.bytes), "% of the file");
+    return text;
+  }
 
  private:
   Status Clean(std::string& line) const {
@@ -177,15 +98,16 @@ class LineFeed final {
       text =
           Status(StatusCode::kInvalidArgument, "the text has a zero byte, as UTF-16 does; save it as UTF-8");
     if (!text.ok()) {
-      return {StatusCode::kFailedPrecondition, StrCat("line ", lines_.number(), ": ", text.status().text(),
-                                                      ", or send the exact bytes with --raw")};
+      return {StatusCode::kFailedPrecondition,
+              StrCat("line ", lines_.number(), ": ", text.status().text(),
+                     settings_.dump ? "" : ", or send the exact bytes with --raw")};
     }
     if (text->size() != line.size()) line = std::string(*text);
     return {};
   }
   // Waits for input. Returns false if the user interrupts the command.
   bool MayRead() {
-    const auto ready = session_.process().input_ready;
+    const auto ready = file_.stream ? nullptr : session_.process().input_ready;
     while (!session_.Interrupted()) {
       on_poll_();
       if (ready == nullptr || ready(kInterruptPollInterval)) return true;
@@ -195,7 +117,7 @@ class LineFeed final {
   // Enforces --rate by waiting until the next message is due.
   void Throttle() {
     const int64_t number = next_index_++;
-    if (settings_.rate == 0) return;
+    if (settings_.rate == 0 || session_.dry_run()) return;
     const MonoTime due = begin_ + std::chrono::nanoseconds(number * 1'000'000'000 / settings_.rate);
     const Duration wait = due - session_.env().clock().Monotonic();
     if (wait > Duration::zero()) session_.admin().Pause(wait);
@@ -203,11 +125,14 @@ class LineFeed final {
 
   Session& session_;
   const ProduceOptions& settings_;
+  const InputFile& file_;
   std::function<void()> on_poll_;
   LineSource lines_;
   const MonoTime begin_ = session_.env().clock().Monotonic();
   int64_t next_index_ = 0;
   int64_t empty_ = 0;
+  int64_t read_bytes_ = 0;
+  bool finished_ = false;
 };
 
 // Limits the sends in flight to what the brokers have recently taken, because under a quota a longer backlog
@@ -266,7 +191,7 @@ class RecallHandles final {
   bool begun_ = false;
 };
 
-// Collects the numbers of the lines whose sends failed. There are at most kInFlightSendsMax.
+// Collects the numbers of the lines whose sends failed. There are at most kProduceInFlightMax.
 // Threads: Add on any thread, Report on the main thread.
 class FailedLines final {
  public:
@@ -274,22 +199,19 @@ class FailedLines final {
     const std::lock_guard<std::mutex> lock(mutex_);
     lines_.insert(line);
   }
-  // Tells the user which lines to send again. `last_line` is the last one whose send was started.
-  void Report(Session& session, int64_t last_line) {
+  // Tells the user which lines have failed, and returns them. `last_line` is the last one whose send was
+  // started.
+  LineRanges Report(Session& session, int64_t last_line) {
     const std::set<int64_t> lines = Take();
-    if (lines.empty()) return;
+    LineRanges ranges;
+    for (const int64_t line : lines) ranges.Append(line, line);
+    if (lines.empty()) return ranges;
     session.out().JsonField("failedLines", Json::ArrayOf(lines));
     session.out().JsonField("lastLine", last_line);
-    if (*lines.begin() == last_line) return;
-    std::vector<std::string> numbers;
-    for (auto first = lines.begin(); first != lines.end();) {
-      auto last = first;
-      while (std::next(last) != lines.end() && *std::next(last) == *last + 1) ++last;
-      numbers.push_back(first == last ? StrCat(*first) : StrCat(*first, "-", *last));
-      first = std::next(last);
-    }
+    if (*lines.begin() == last_line) return ranges;
     session.Warn(StrCat("stopped after line ", last_line,
-                        ", which was already in flight; failed lines: ", Join(numbers, ", ")));
+                        ", which was already in flight; failed lines: ", ranges.ToString(", ")));
+    return ranges;
   }
 
  private:
@@ -301,6 +223,12 @@ class FailedLines final {
   std::mutex mutex_;
   std::set<int64_t> lines_;
 };
+
+void PrintHowToResume(Session& session, const LineRanges& unsent) {
+  if (unsent.empty()) return;
+  session.out().JsonField("resumeLines", unsent.ToString());
+  session.Warn(StrCat("to resume, run the command on the same input with --lines ", unsent.ToString()));
+}
 
 void PrintTotals(Session& session, const MessageTally::Metrics& totals, int64_t empty, double seconds) {
   Output& out = session.out();
@@ -318,7 +246,7 @@ void PrintTotals(Session& session, const MessageTally::Metrics& totals, int64_t 
   out.JsonField("messagesPerSecond", rate);
 }
 
-Status PrintDryRun(Session& session, const ProduceOptions& settings) {
+Status PrintDryRun(Session& session, const ProduceOptions& settings, const InputFile& file) {
   const auto queues = WritableQueues(session.cluster(), settings.message.topic);
   if (!queues.ok()) return queues.status();
   const PropertyMap delay = {
@@ -328,7 +256,7 @@ Status PrintDryRun(Session& session, const ProduceOptions& settings) {
     return valid;
   int64_t count = 0;
   int64_t bytes = 0;
-  LineFeed feed(session, settings, [] {});
+  LineFeed feed(session, settings, file, [] {});
   const Status read = feed.Run([&](const Message& message, int64_t) {
     ++count;
     bytes += std::ssize(message.body);
@@ -376,21 +304,28 @@ bool AwaitSends(Session& session, Producer& producer, MessageTally& tally, int64
   return true;
 }
 
-Result<Producer> StartProducer(Session& session, Millis election_timeout) {
+Result<Producer> StartProducer(Session& session, const ProduceOptions& settings, Millis election_timeout) {
   ProducerOptions options = ToolProducerOptions(session.cluster());
   options.message_bytes_max = kBodyBytesMax;
   options.async_timeout = std::max(options.async_timeout, election_timeout);
+  // No line may pass a failed one of its key, or resuming would store them in the wrong order.
+  options.ordered = settings.dump;
+  // Apache's clients can store tags that the SDK rejects.
+  std::optional<client::ApacheRulesScope> any_tag;
+  if (settings.dump) any_tag.emplace();
   return Producer::Start(std::move(options));
 }
 
 Status RunProduce(Session& session) {
   const auto settings = ParseProduceOptions(session.args());
   if (!settings.ok()) return settings.status();
+  const Result<InputFile> file = settings->file ? OpenInputFile(*settings->file) : InputFile();
+  if (!file.ok()) return file.status();
   // Fail before waiting for input if the topic or the NameServer is unavailable.
   const auto timeout = AwaitWritableQueue(session, settings->message.topic);
   if (!timeout.ok()) return timeout.status();
-  if (session.dry_run()) return PrintDryRun(session, *settings);
-  auto producer = StartProducer(session, *timeout);
+  if (session.dry_run()) return PrintDryRun(session, *settings, *file);
+  auto producer = StartProducer(session, *settings, *timeout);
   if (!producer.ok()) return producer.status();
   MessageTally tally(settings->in_flight);
   LineWindow window;
@@ -398,7 +333,7 @@ Status RunProduce(Session& session) {
   int64_t last_line = 0;
   bool interrupted = false;
   RecallHandles handles;
-  LineFeed feed(session, *settings, [&] { handles.Print(session); });
+  LineFeed feed(session, *settings, *file, [&] { handles.Print(session); });
   const MonoTime begin = session.env().clock().Monotonic();
   const Status read = feed.Run([&](Message message, int64_t number) {
     const int64_t limit = window.Admit(message.body.size(), tally.count(), session.env().clock().Monotonic());
@@ -409,8 +344,7 @@ Status RunProduce(Session& session) {
       return false;
     }
     last_line = number;
-    SendOptions chosen;
-    if (settings->by_key) chosen.sharding_key = message.keys.front();
+    SendOptions chosen{.sharding_key = ShardingKeyOf(*settings, message)};
     const size_t bytes = message.body.size();
     producer->SendAsync(std::move(message), std::move(chosen),
                         [&tally, &handles, &failed_lines, number, bytes](const Result<SendResult>& result) {
@@ -422,12 +356,7 @@ Status RunProduce(Session& session) {
                           tally.Complete(result, bytes);
                         });
     handles.Print(session);
-    if (session.ProgressDue()) {
-      const int64_t sent = tally.count();
-      session.ReportProgress(StrCat(sent, " sent, ",
-                                    JavaFixed(static_cast<double>(sent) / SecondsSince(session, begin), 0),
-                                    " msgs/s"));
-    }
+    if (session.ProgressDue()) session.ReportProgress(feed.Progress(tally.count()));
     return true;
   });
   AwaitSends(session, *producer, tally, 1);
@@ -435,17 +364,30 @@ Status RunProduce(Session& session) {
   session.ClearProgress();
   const MessageTally::Metrics totals = tally.Read();
   PrintTotals(session, totals, feed.empty(), SecondsSince(session, begin));
-  failed_lines.Report(session, last_line);
+  LineRanges unsent = failed_lines.Report(session, last_line);
+  if (!feed.finished()) unsent.AppendAfter(last_line, settings->lines);
+  // Lines that were typed cannot be read again.
+  const bool typed = !file->stream && session.process().input_is_terminal;
+  if (last_line > 0 && !typed) PrintHowToResume(session, unsent);
   if (totals.failed > 0) return AsLineFailure(totals.first_failure);
   return interrupted ? Status(StatusCode::kCancelled, kInterrupted) : read;
 }
 
 constexpr CliOption kProduce[] = {
     {"t", "topic", ValueKind::kTopic, Need::kRequired, "topic name"},
+    {"", "dump", ValueKind::kFlag, Need::kOptional,
+     "read the output of consume --json or deadLetters --json, and restore each message's body, tag, keys, "
+     "sharding key and properties"},
+    {"", "lines", ValueKind::kText, Need::kOptional,
+     "send only these lines of the input, such as 7,20-25,90-, to resume after a failure (default: all)"},
     {"l", "liteTopic", ValueKind::kText, Need::kOptional, "send to this lite topic; -t names its parent"},
     {"k", "key", ValueKind::kText, Need::kOptional, "space-separated keys to set on every message"},
     {"s", "key-separator", ValueKind::kText, Need::kOptional,
      "split each line into key and body at this separator; accepts escapes such as \\t and \\x20"},
+    {"", "key-field", ValueKind::kText, Need::kOptional,
+     "each line is a JSON object; take the key from this field, such as id or customer.id"},
+    {"", "tag-field", ValueKind::kText, Need::kOptional,
+     "each line is a JSON object; take the tag from this field"},
     {"", "by-key", ValueKind::kFlag, Need::kOptional, "send messages with the same key to the same queue"},
     {"", "raw", ValueKind::kFlag, Need::kOptional,
      "send the exact bytes between newlines, instead of UTF-8 text without byte-order marks and CRLF "
@@ -461,9 +403,12 @@ constexpr CliOption kProduce[] = {
     {"r", "rate", ValueKind::kLong, Need::kOptional,
      "maximum send rate in messages per second (default: unlimited)"}};
 
+constexpr WordSpec kProduceWords[] = {{ValueKind::kPath}};
+
 constexpr CommandSpec kProduceCommands[] = {
-    {"produce", "Messages", "Send each line of standard input as a message", kProduce,
-     "seq 1000 | mqadmin produce -t orders -c test -r 100", ServerRequirement::kNameServer, RunProduce},
+    {"produce", "Messages", "Send each line of a file or standard input as a message", kProduce,
+     "seq 1000 | mqadmin produce -t orders -c test -r 100", ServerRequirement::kNameServer, RunProduce,
+     "[FILE]", kProduceWords},
 };
 
 }  // namespace

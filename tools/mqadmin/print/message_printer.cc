@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/mqadmin/print/message_printer.h"
 
+#include <algorithm>
 #include <map>
 #include <string_view>
 #include <vector>
@@ -49,7 +50,7 @@ Status ShowTracks(Session& session, const ShownMessage& message) {
     list.push_back(
         Json::Object({{"group", track.group}, {"trackType", track.type}, {"exceptionDesc", track.failure}}));
   }
-  session.out().Append("found",
+  session.out().Stream("found",
                        Json::Object({{"message", MessageJson(message)}, {"tracks", Json::Array(list)}}));
   return {};
 }
@@ -76,7 +77,12 @@ std::string MessageText(const ShownMessage& message, TextForm form) {
 
 Json MessageJson(const ShownMessage& message) {
   Json::Members members = ToJson(message);
-  // JSON text cannot represent a body that is not valid UTF-8.
+  members.emplace_back("flag", message.view.flag);
+  // JSON text cannot represent what is not valid UTF-8.
+  const auto is_text = [](const auto& entry) { return IsUtf8(entry.first) && IsUtf8(entry.second); };
+  if (!std::ranges::all_of(message.properties, is_text))
+    members.emplace_back("propertiesBase64", Base64(PropertiesFromMap(message.properties)));
+  if (message.still_compressed) members.emplace_back("compressedBodyBase64", Base64(message.body));
   if (IsUtf8(message.body)) {
     members.emplace_back("body", message.body);
   } else {

@@ -14,7 +14,8 @@ namespace orbitmq::tools {
 // without its body. In the latter form some values are null.
 enum class TextForm : uint8_t { kPulled, kRecord };
 std::string MessageText(const ShownMessage& message, TextForm form = TextForm::kPulled);
-// The body is in the member `body`, or in `bodyBase64` if it is not valid UTF-8.
+// The body is in the member `body`, or in `bodyBase64` if it is not valid UTF-8. MessageOfDumpLine reads the
+// result.
 Json MessageJson(const ShownMessage& message);
 
 // Prints a message in the format of queryMsgById, followed by its consumption status in each group.

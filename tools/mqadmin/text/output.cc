@@ -100,12 +100,16 @@ void Output::WritePendingRows() {
   Write(table_->TakeRows());
 }
 
-void Output::WriteJsonLine(const Json& object) {
+void Output::WriteJson(std::string_view text) {
   if (terminal_) {
-    WriteRaw(TerminalSafeJson(object.text()));
+    WriteRaw(TerminalSafeJson(text));
   } else {
-    WriteRaw(object.text());
+    WriteRaw(text);
   }
+}
+
+void Output::WriteJsonLine(const Json& object) {
+  WriteJson(object.text());
   WriteRaw("\n");
 }
 
@@ -160,6 +164,21 @@ void Output::JsonFields(const Json::Members& members) {
 
 void Output::Append(std::string_view name, Json value) {
   if (json()) List(name).push_back(std::move(value));
+}
+
+bool Output::HasOpenArray() const {
+  return !entries_.empty() && !entries_.front().is_list && entries_.front().values.empty();
+}
+
+void Output::Stream(std::string_view name, const Json& value) {
+  if (!json()) return;
+  if (HasOpenArray()) {
+    WriteRaw(",");
+  } else {
+    entries_.insert(entries_.begin(), Entry{std::string(name), false, {}});
+    WriteRaw(StrCat("{", Json(name).text(), ":["));
+  }
+  WriteJson(value.text());
 }
 
 void Output::Field(std::string_view name, const Cell& value, std::string_view text) {
@@ -232,10 +251,15 @@ Status Output::ReleaseLastByte() {
 void Output::Finish() {
   WritePendingRows();
   if (json() && !streaming_) {
+    const bool open = HasOpenArray();
+    if (open) entries_.erase(entries_.begin());
     Json::Members members;
     for (const Entry& entry : entries_)
       members.emplace_back(entry.name, entry.is_list ? Json::Array(entry.values) : entry.values[0]);
-    WriteJsonLine(Json::Object(members));
+    std::string rest = Json::Object(members).text();
+    if (open) rest.replace(0, 1, members.empty() ? "]" : "],");
+    WriteJson(rest);
+    WriteRaw("\n");
     entries_.clear();
   }
   stream_.flush();

@@ -61,8 +61,8 @@ inline constexpr char kOutputWriteError[] =
 
 enum class OutputForm : uint8_t { kText, kJson };
 
-// The output of a command. Text is written immediately; JSON is buffered and written as one object at the
-// end.
+// The output of a command. Text is written immediately; JSON is one object, which is buffered until the end
+// except for the array of Stream.
 class Output final {
  public:
   Output(std::ostream& stream, OutputForm form) : stream_(stream), form_(form) {}
@@ -93,6 +93,8 @@ class Output final {
   void JsonFields(const Json::Members& members);
   // JSON mode only. Appends an element to the array `name`.
   void Append(std::string_view name, Json value);
+  // Like Append, but writes the element immediately. Only one array of the object can be streamed.
+  void Stream(std::string_view name, const Json& value);
   // Adds a member in JSON mode, or writes the line `text` in text mode.
   void Field(std::string_view name, const Cell& value, std::string_view text);
 
@@ -120,6 +122,8 @@ class Output final {
   std::vector<Json>& List(std::string_view name);
   void Write(std::string_view text);
   void WriteRaw(std::string_view text);
+  bool HasOpenArray() const;
+  void WriteJson(std::string_view text);
   void WriteJsonLine(const Json& object);
   void WriteHeadings(const std::string& line);
   void WritePendingRows();
@@ -138,7 +142,8 @@ class Output final {
     bool is_list = false;
     std::vector<Json> values;
   };
-  std::vector<Entry> entries_;  // In the order in which they were added.
+  // In the order in which they were added. The streamed array comes first, and is neither a list nor a value.
+  std::vector<Entry> entries_;
 };
 
 // Truncates each line to `columns` characters. Terminal control sequences (\033[1m) are kept and have no
