@@ -16,6 +16,7 @@
 #include "remoting/protocol/bodies/cluster/admin_bodies.h"
 #include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
+#include "remoting/protocol/bodies/groups/retry_policy.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
 #include "remoting/protocol/bodies/topics/topic_consumers.h"
 #include "remoting/rpc/replies.h"
@@ -32,19 +33,6 @@ proto::Connection ConnectionOf(const ClientEntry& client) {
           .client_id = client.client_id,
           .language = client.language,
           .version = client.version};
-}
-
-// Without a delay, a message would use up its retries within seconds.
-Status CheckRetryPolicy(const proto::GroupRetryPolicy& policy) {
-  if (const auto& backoff = policy.exponential_retry_policy;
-      backoff && (backoff->initial < 0 || backoff->max < backoff->initial || backoff->multiplier < 1)) {
-    return {StatusCode::kInvalidArgument,
-            "an exponential retry policy needs 0 <= initial <= max, and a multiplier of at least 1"};
-  }
-  const auto& customized = policy.customized_retry_policy;
-  if (customized && std::ranges::any_of(customized->next, [](int64_t delay_ms) { return delay_ms < 0; }))
-    return {StatusCode::kInvalidArgument, "the retry policy has a negative delay"};
-  return {};
 }
 
 }  // namespace
@@ -81,7 +69,7 @@ Status GroupAdmin::UpdateGroup(proto::SubscriptionGroupConfig config, Holder cre
   const int32_t retry_queues = config.retry_queue_nums;
   const GroupRef before = deps_.groups.Find(name);
   if (before == nullptr || before->group_retry_policy != config.group_retry_policy) {
-    if (Status valid = CheckRetryPolicy(config.group_retry_policy); !valid.ok()) return valid;
+    if (Status valid = proto::CheckRetryPolicy(config.group_retry_policy); !valid.ok()) return valid;
   }
   const std::string changes = AttributeChangesOf(config.attributes);
   config.attributes = before != nullptr ? before->attributes : Attributes();

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/message/delay_levels.h"
+#include "orbitmq/status.h"
 #include "remoting/protocol/bodies/groups/subscription_group.h"
 
 namespace orbitmq::proto {
@@ -42,6 +43,19 @@ inline std::optional<Millis> RetryDelayOf(const GroupRetryPolicy& policy, int32_
   if (next.empty() || std::ranges::equal(next, *ParseDelayLevels(kDelayLevelsDefault), same))
     return std::nullopt;
   return Millis(std::max<int64_t>(next[std::min(static_cast<size_t>(retries), next.size() - 1)], 0));
+}
+
+// Errors: kInvalidArgument. Without a delay, a message would use up its retries within seconds.
+inline Status CheckRetryPolicy(const proto::GroupRetryPolicy& policy) {
+  if (const auto& backoff = policy.exponential_retry_policy;
+      backoff && (backoff->initial < 0 || backoff->max < backoff->initial || backoff->multiplier < 1)) {
+    return {StatusCode::kInvalidArgument,
+            "an exponential retry policy needs 0 <= initial <= max, and a multiplier of at least 1"};
+  }
+  const auto& customized = policy.customized_retry_policy;
+  if (customized && std::ranges::any_of(customized->next, [](int64_t delay_ms) { return delay_ms < 0; }))
+    return {StatusCode::kInvalidArgument, "the retry policy has a negative delay"};
+  return {};
 }
 
 }  // namespace orbitmq::proto
