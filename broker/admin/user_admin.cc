@@ -57,6 +57,17 @@ void UserAdmin::Serve(net::ServerRequest request) {
     return ReplyError(request, proto::ResponseCode::kRequestCodeNotSupported,
                       "this broker has no user table: set clusterKeyFile and initAuthenticationUser");
   }
+  if (request.command().code == proto::RequestCode::kAuthListUser &&
+      request.command().Ext(proto::kProtectedUsersField)) {
+    // A client does not know its own name if a certificate authenticates it.
+    const net::PrincipalRef& sender = request.principal();
+    proto::UserInfoList list;
+    for (const UserRef& user : deps_.users.List()) {
+      if (deps_.users.IsConfigured(user->name) || (sender != nullptr && sender->user() == user->name))
+        list.push_back(InfoOf(*user));
+    }
+    return ReplyBody(request, proto::EncodeBody(list));
+  }
   switch (request.command().code) {
     case proto::RequestCode::kAuthGetUser:
     case proto::RequestCode::kAuthListUser:

@@ -114,6 +114,14 @@ void AuthStub::ListUsers(const Endpoint& to, const std::string& filter, Duration
             timeout, ExpectItems<proto::UserInfoList>(std::move(done)));
 }
 
+void AuthStub::ListProtectedUsers(const Endpoint& to, Duration timeout,
+                                  Completion<proto::UserInfoList> done) {
+  proto::Command request = BareRequest(RequestCode::kAuthListUser);
+  request.ext.Set(proto::kProtectedUsersField, "true");
+  rpc_.Call(to, AllowMultiFrameResponse(std::move(request)), timeout,
+            ExpectItems<proto::UserInfoList>(std::move(done)));
+}
+
 void AuthStub::CreateAcl(const Endpoint& to, const proto::AclInfo& acl, Duration timeout,
                          Completion<Done> done) {
   Invoke(rpc_, to, AclRequest(RequestCode::kAuthCreateAcl, acl), timeout, WithAuthErrors(std::move(done)));

@@ -35,6 +35,8 @@ class AuthStub final {
                Completion<proto::UserInfoList> done);
   void ListUsers(const Endpoint& to, const std::string& filter, Duration timeout,
                  Completion<proto::UserInfoList> done);
+  // The accounts in the broker's configuration, and the caller. Apache's broker returns all users.
+  void ListProtectedUsers(const Endpoint& to, Duration timeout, Completion<proto::UserInfoList> done);
 
   // Both merge `acl` into the subject's ACL: an entry replaces the one with the same policy and resource.
   void CreateAcl(const Endpoint& to, const proto::AclInfo& acl, Duration timeout, Completion<Done> done);

@@ -19,6 +19,9 @@ struct UserRequestHeader {
   ORBITMQ_FIELDS(UserRequestHeader, ORBITMQ_OPTIONAL(username))
 };
 
+// OrbitMQ extension of AUTH_LIST_USER: selects the users in the broker's configuration, and the sender.
+inline constexpr char kProtectedUsersField[] = "orbitmqProtected";
+
 struct ListUsersRequestHeader {
   std::string filter{};  // A substring of the name.
   ORBITMQ_FIELDS(ListUsersRequestHeader, ORBITMQ_OPTIONAL(filter))
