@@ -136,6 +136,13 @@ add_custom_command(OUTPUT setup_assets.cc COMMAND "${Python3_EXECUTABLE}" "${_sc
 
 orbitmq_module(NAME mqadmin_parts COLD
   SRCS
+    mqadmin/apply/apply_commands.cc
+    mqadmin/apply/change.cc
+    mqadmin/apply/change_costs.cc
+    mqadmin/apply/fields.cc
+    mqadmin/apply/live_settings.cc
+    mqadmin/apply/plan.cc
+    mqadmin/apply/settings_file.cc
     mqadmin/cli/arguments.cc
     mqadmin/cli/command_table.cc
     mqadmin/cli/contexts.cc

@@ -28,6 +28,7 @@ TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "nu
 FILES = {"topics.json": '[{"topicName": "listed"}]', "groups.json": '[{"groupName": "listed"}]',
          "metadata.json": '{"topicConfigTable": {"moved": {}}, '
                           '"subscriptionGroupTable": {"moved": {}, "listed": {}}}',
+         "cluster.yaml": "topics:\n  moved: {perm: 4}\n",
          "plain_acl.yml": "accounts:\n- {accessKey: imported, secretKey: imported-secret}\n"}
 PULL, COMMIT, HEARTBEAT, SEND_BACK, POP = 11, 15, 34, 36, 200050
 

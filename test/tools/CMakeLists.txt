@@ -103,6 +103,9 @@ orbitmq_script_test(NAME mqadmin_input LABEL e2e OWN_NETWORK
 orbitmq_script_test(NAME mqadmin_loss LABEL e2e-long OWN_NETWORK
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_loss_test.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_apply LABEL e2e-long OWN_NETWORK
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_apply_test.py" "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)
 orbitmq_script_test(NAME mqadmin_lite LABEL e2e OWN_NETWORK
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_lite_test.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqadmin mqnamesrv mqbroker)

@@ -70,6 +70,11 @@ def longer_time_holds_the_log_and_shorter_time_hides_messages(fixture):
     assert expires("retentionBytes", 1) and not expires("retentionBytes", 900_000)
     assert not expires("tieredStoreFileReservedTime", 1)
 
+    for attributes in ("{}", "{reserve.time: 1h}"):
+        (fixture.workdir / "a.yaml").write_text(f"topics:\n  audit: {{queues: 2, attributes: {attributes}}}")
+        (change,) = fixture.json("apply", "-f", "a.yaml", code=1)["changes"]
+        assert [cost["loss"]["messages"] for cost in change["costs"]] == [2], change
+
     for change in ("-reserve.time", "+reserve.time=-1"):
         cleared = fixture.json("updateTopic", "-c", CLUSTER, "-t", audit, "-a", change, "--dry-run")
         assert cleared["loss"]["messages"] == 2 and "older than 2 hours" in cleared["description"], cleared

@@ -9,6 +9,7 @@ namespace orbitmq::tools {
 
 // The command tables that AllCommands combines, one per source file that defines commands.
 std::span<const CommandSpec> AclCommands();
+std::span<const CommandSpec> ApplyCommands();
 std::span<const CommandSpec> BenchCommands();
 std::span<const CommandSpec> BrokerCommands();
 std::span<const CommandSpec> ClusterCommands();
