@@ -247,7 +247,7 @@ constexpr std::array kRows = {
     ROW(kGetLimits, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetLimits),
     ROW(kGetUserTable, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, user_admin, Serve),
     ROW(kResendDeadLetters, kSubOrUpdate, kTopicAndConsumerGroup, kAdmin, kSendBack, kBarrier, dead_letters,
-        Resend),
+        ResendOrDiscard),
     ROW(kGetDeadLetterStates, kGetOrSub, kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly, dead_letters,
         List),
     ROW(kGetInFlightMessages, kGetOrSub, kTopicAndConsumerGroup, kInline, kAnyRole, kReadOnly, services,
@@ -279,6 +279,10 @@ constexpr std::array kRows = {
     ROW(kVerifyArchive, SuperUser(kGet), kNoSubjects, kAdmin, kAnyRole, kReadOnly, archive_admin, Verify),
     ROW(kGetRetentionTable, kGet, kNoSubjects, kAdmin, kAnyRole, kReadOnly, broker_admin, GetRetentionTable),
     ROW(kGetLiteTopics, kGet, kTopic, kAdmin, kAnyRole, kReadOnly, lite_admin, ListTopics),
+    ROW(kDiscardDeadLetters, kSubOrUpdate, kTopicAndConsumerGroup, kAdmin, kSendBack, kBarrier, dead_letters,
+        ResendOrDiscard),
+    ROW(kCountDeadLetters, kGetOrSub, kTopicAndConsumerGroup, kAdmin, kAnyRole, kReadOnly, dead_letters,
+        Count),
     ROW(kClaimTopic, kSubOrPub, kTopic, kAdmin, kTableChange, kFenced, namespaces, Claim),
 };
 #undef STATS_ROW

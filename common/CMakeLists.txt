@@ -47,6 +47,7 @@ orbitmq_module(
     message/delay_levels.cc
     message/lite_topic.cc
     message/message_codec.cc
+    message/consume_failure.cc
     message/message_id.cc
     message/message_properties.cc
     message/names.cc

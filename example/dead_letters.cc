@@ -39,6 +39,7 @@ int main(int argc, char** argv) {
   auto labels =
       Consume(namesrv_addr, "label-printers", "Addresses", [](auto, orbitmq::ConsumeContext& context) {
         context.delay_level = -1;  // Skip the remaining retries and dead-letter the message.
+        context.failure_reason = "the address has no street";
         return ConsumeResult::kReconsumeLater;
       });
   // The dead-letter topic is %DLQ% followed by the name of the group that failed. Another group consumes it,
@@ -47,6 +48,7 @@ int main(int argc, char** argv) {
                         [&](std::span<const orbitmq::ReceivedMessage> letters, orbitmq::ConsumeContext&) {
                           const orbitmq::ReceivedMessage& letter = letters.front();
                           std::printf("dead letter: %s\n", std::string(letter.body()).c_str());
+                          std::printf("reason: %s\n", std::string(letter.failure_reason()).c_str());
                           // A real application would fix the message and resend it to its original topic, or
                           // alert an operator.
                           if (letter.message_id() == sent->message_id) repaired.release();

@@ -64,6 +64,7 @@ std::string BrokerMetrics::Scrape() {
   AddReplication(scrape);
   AddConnections(scrape);
   AddLag(scrape);
+  AddDeadLetters(scrape);
   deps_.options.Get()->access.certificates->AddMetrics(scrape, Labels({}));
   deps_.services.AddMetrics(scrape, Labels({}));
   deps_.limits.AddMetrics(scrape, Labels({}));
@@ -169,6 +170,26 @@ void BrokerMetrics::AddDeliveries(Exposition& scrape) const {
                 "Total number of messages moved to a dead-letter queue, by original topic and group.");
   for (const auto& [key, sum] : deps_.stats.TotalsByKey("DLQ_PUT_NUMS"))
     scrape.Sample(Labels(LabelsOf(SplitKey(key))), sum);
+}
+
+// A scrape reads only so much of the log. A group whose history is incomplete has no sample yet.
+void BrokerMetrics::AddDeadLetters(Exposition& scrape) {
+  scrape.Family("rocketmq_dlq_pending_messages", Type::kGauge,
+                "Number of dead letters that have been neither resent nor discarded, by group.");
+  std::vector<std::string> groups;
+  for (const TopicRef& topic : deps_.topics.List()) {
+    if (IsDlqTopic(topic->config.topic_name))
+      groups.emplace_back(GroupOfRetryOrDlqTopic(topic->config.topic_name));
+  }
+  const std::vector<std::string> retry_topics = RetryTopicsIn(deps_.topics);
+  resend_history_.BeginRequest();
+  // The groups take turns at being first, so that one with many retries cannot use up every scrape.
+  const size_t first = scrape_count_++;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    const std::string& group = groups[(first + i) % groups.size()];
+    if (const auto pending = resend_history_.CountPending(group, retry_topics, {}); pending.ok())
+      scrape.Sample(Labels({{"consumer_group", group}}), pending->count);
+  }
 }
 
 void BrokerMetrics::AddStore(Exposition& scrape) const {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/admin/consumer_lag.h"
+#include "broker/admin/resend_history.h"
 #include "broker/clients/client_table.h"
 #include "broker/clients/parked_requests.h"
 #include "broker/config/broker_identity.h"
@@ -68,9 +69,12 @@ class BrokerMetrics final {
   void AddReplication(Exposition& scrape) const;
   void AddConnections(Exposition& scrape) const;
   void AddLag(Exposition& scrape);
+  void AddDeadLetters(Exposition& scrape);
 
   Dependencies deps_;
   ConsumerLag lag_{{deps_.env.clock(), deps_.offsets, deps_.clients, deps_.store}};
+  ResendHistory resend_history_{deps_.store};
+  size_t scrape_count_ = 0;
 };
 
 }  // namespace orbitmq::broker

@@ -11,6 +11,7 @@
 #include "broker/message/put_message.h"
 #include "broker/message/retry_owners.h"
 #include "common/base/strings.h"
+#include "common/message/consume_failure.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
@@ -73,6 +74,7 @@ proto::ResendResult ResultWith(std::string_view outcome, std::string_view detail
 
 struct DeadLetterAdmin::Batch {
   net::ServerRequest request;
+  bool discards = false;
   std::string group{};
   std::vector<proto::DeadLetterRef> messages{};
   std::optional<ConsumerGroupDetails> members{};
@@ -99,9 +101,11 @@ void DeadLetterAdmin::List(net::ServerRequest request) {
   history_.BeginRequest();
   for (const Bytes& record : slice.records) {
     const auto view = DecodeMessage(record.view(), BodyCheck::kTrust);
-    const Result<int64_t> resent = view.ok() ? LastResent(*view, header->consumer_group) : view.status();
-    if (!resent.ok()) return fail(resent.status());
-    StrAppend(page.resent_times, page.resent_times.empty() ? "" : ",", *resent);
+    const auto last = view.ok() ? LastHandling(*view, header->consumer_group) : view.status();
+    if (!last.ok()) return fail(last.status());
+    const char* separator = page.resent_times.empty() ? "" : ",";
+    StrAppend(page.resent_times, separator, last->discarded ? 0 : last->time_ms);
+    StrAppend(page.discarded_times, separator, last->discarded ? last->time_ms : 0);
   }
   page.next_offset = slice.next_begin.value;
   net::Response response = net::HeaderResponse(page);
@@ -109,14 +113,44 @@ void DeadLetterAdmin::List(net::ServerRequest request) {
   request.Reply(std::move(response));
 }
 
-Result<int64_t> DeadLetterAdmin::LastResent(const MessageView& dead_letter, const std::string& group) {
+void DeadLetterAdmin::Count(net::ServerRequest request) {
+  const auto header = DeadLettersHeaderOrReply(request);
+  if (!header) return;
+  const auto reply_waiting = [&request](const Status& why) {
+    ReplyHeader(request, proto::DeadLetterCountHeader{.waiting_for = std::string(why.text())});
+  };
+  history_.BeginRequest();
+  const auto pending =
+      history_.CountPending(header->consumer_group, RetryTopicsIn(deps_.topics), QueueOffset{header->offset});
+  if (pending.status().code() == StatusCode::kBusy) return reply_waiting(pending.status());
+  if (!pending.ok()) return ReplyBadRequest(request, pending.status());
+  proto::DeadLetterCountHeader reply{.pending = pending->count, .recent = pending->recent};
+  if (pending->count == 0) return ReplyHeader(request, reply);
+  const store::QueueSlice slice =
+      deps_.store.Read({header->topic, 0}, pending->latest, {.messages_max = 1}, nullptr);
+  if (const Status read = CheckArchiveRead(slice); read.code() == StatusCode::kBusy)
+    return reply_waiting(read);
+  if (slice.records.empty()) return ReplyHeader(request, reply);
+  if (const auto latest = DecodeMessage(slice.records[0].view(), BodyCheck::kTrust); latest.ok()) {
+    const auto recorded =
+        FindFailure(latest->properties, latest->reconsume_times).value_or(RecordedFailure());
+    ConsumeFailure failure = BoundedFailure(recorded.reason, recorded.consumer);
+    reply.latest_time = ToEpochMillis(latest->store_time);
+    reply.latest_reason = std::move(failure.reason);
+    reply.latest_consumer = std::move(failure.consumer);
+  }
+  ReplyHeader(request, reply);
+}
+
+Result<DeadLetterHandling> DeadLetterAdmin::LastHandling(const MessageView& dead_letter,
+                                                         const std::string& group) {
   const std::string topic = PopTopicOf(dead_letter, group);
   const std::string candidates[] = {RetryTopic(group), PopRetryTopic(topic, group),
                                     PopRetryTopicV2(topic, group)};
-  return history_.LastResent(dead_letter, candidates);
+  return history_.LastHandling(dead_letter, candidates);
 }
 
-void DeadLetterAdmin::Resend(net::ServerRequest request) {
+void DeadLetterAdmin::ResendOrDiscard(net::ServerRequest request) {
   const auto header = DeadLettersHeaderOrReply(request);
   if (!header) return;
   auto body = net::BodyOrReply<proto::ResendDeadLettersBody>(request);
@@ -129,11 +163,13 @@ void DeadLetterAdmin::Resend(net::ServerRequest request) {
                       StrCat("a request must name at most ", proto::kDeadLettersPerRequestMax,
                              " dead letters, in ascending order of offset"));
   }
-  if (deps_.groups.Find(header->consumer_group) == nullptr) {
+  const bool discards = request.command().code == proto::RequestCode::kDiscardDeadLetters;
+  if (!discards && deps_.groups.Find(header->consumer_group) == nullptr) {
     return ReplyError(request, proto::ResponseCode::kSubscriptionGroupNotExist,
                       StrCat("group ", Printable(header->consumer_group), " does not exist on this broker"));
   }
   Batch batch{.request = std::move(request),
+              .discards = discards,
               .group = header->consumer_group,
               .messages = std::move(body->messages),
               .members = deps_.clients.Details(header->consumer_group)};
@@ -177,26 +213,40 @@ Status DeadLetterAdmin::Prepare(Batch& batch, size_t index) {
   if (!dead_letter.ok()) return dead_letter.status();
   if (dead_letter->log_offset.value != ref.log_offset)
     return CannotResend("another dead letter is now stored at this offset");
-  const auto resent_ms = LastResent(*dead_letter, batch.group);
-  if (!resent_ms.ok()) return resent_ms.status();
-  if (*resent_ms > std::max<int64_t>(ref.resent_time, 0)) {
-    batch.reply.results[index] = ResultWith(proto::resend_outcome::kAlreadyResent, "");
+  const auto last = LastHandling(*dead_letter, batch.group);
+  if (!last.ok()) return last.status();
+  if (last->time_ms > (batch.discards ? 0 : std::max<int64_t>(ref.resent_time, 0))) {
+    batch.reply.results[index] = ResultWith(
+        last->discarded ? proto::resend_outcome::kAlreadyDiscarded : proto::resend_outcome::kAlreadyResent,
+        "");
     return {};
   }
+  if (!perm::Writable(deps_.options.Get()->broker_permission))
+    return CannotResend("the broker does not accept writes (brokerPermission)");
   // The time must increase even if the clock does not, or a repeated request would resend again.
-  auto copy = BuildCopy(batch, *dead_letter, std::max(deps_.clock.WallMillis(), *resent_ms + 1));
+  const int64_t now_ms = std::max(deps_.clock.WallMillis(), last->time_ms + 1);
+  auto copy =
+      batch.discards ? BuildDiscard(batch, *dead_letter, now_ms) : BuildCopy(batch, *dead_letter, now_ms);
   if (!copy.ok()) return copy.status();
-  batch.reply.results[index] = ResultWith(proto::resend_outcome::kResent, copy->queue.topic);
+  batch.reply.results[index] = batch.discards ? ResultWith(proto::resend_outcome::kDiscarded, "")
+                                              : ResultWith(proto::resend_outcome::kResent, copy->queue.topic);
   batch.bytes += copy->draft.bytes.size();
   batch.copies.emplace_back(index, *std::move(copy));
   return {};
 }
 
+Result<store::AppendRequest> DeadLetterAdmin::BuildDiscard(const Batch& batch, const MessageView& dead_letter,
+                                                           int64_t discarded_ms) const {
+  std::string properties;
+  AppendProperty(properties, kOriginGroupProperty, batch.group);
+  AppendProperty(properties, kResentProperty, ResentMarker(dead_letter, discarded_ms));
+  return MakeSystemAppend({std::string(names::kDiscardsTopic), 0}, "discarded", std::move(properties),
+                          {deps_.clock.Wall(), deps_.identity.store_host, RecordCrcOf(*deps_.options.Get())});
+}
+
 Result<store::AppendRequest> DeadLetterAdmin::BuildCopy(const Batch& batch, const MessageView& dead_letter,
                                                         int64_t resent_ms) {
   const auto options = deps_.options.Get();
-  if (!perm::Writable(options->broker_permission))
-    return CannotResend("the broker does not accept writes (brokerPermission)");
   if (batch.group == names::kUndeliverableGroup)
     return CannotResend(
         "this group has no consumers; export the message and send it with shorter properties");
@@ -219,6 +269,7 @@ Result<store::AppendRequest> DeadLetterAdmin::BuildCopy(const Batch& batch, cons
   copy.store_host = deps_.identity.store_host;
   copy.reconsume_times = 0;
   RemoveProperties(copy.properties, kPropertiesNotResent);
+  RemoveFailure(copy.properties);
   SetProperty(copy.properties, property::kRetryTopic, topic);
   SetProperty(copy.properties, kOriginGroupProperty, batch.group);
   SetProperty(copy.properties, kResentProperty, ResentMarker(dead_letter, resent_ms));
@@ -296,7 +347,8 @@ void DeadLetterAdmin::AppendCopies(Batch prepared) {
   const auto remaining = std::make_shared<std::atomic<size_t>>(copies.size());
   appending_.store(true);
   for (auto& copy : copies) {
-    deps_.stats.RecordCopy(copy.second.queue.topic, std::ssize(copy.second.draft.bytes));
+    if (!batch->discards)
+      deps_.stats.RecordCopy(copy.second.queue.topic, std::ssize(copy.second.draft.bytes));
     copy.second.done = [this, batch, remaining, index = copy.first](const store::AppendResult& receipt) {
       if (!receipt.ok()) {
         const bool maybe_stored = receipt.status().persisted() == Persisted::kMaybe;

@@ -22,10 +22,12 @@
 
 namespace orbitmq::broker {
 
-// Lists a group's dead letters (900224) and copies them to a retry topic that the group reads (900223).
+// Lists and counts a group's dead letters (900224, 900261), copies them to a retry topic that the group reads
+// (900223), and records that they are discarded (900260).
 //
 // Threads: the admin executor; the store's completions send the response to a resend.
-// Invariant: a resend is decided only while all earlier copies are dispatched, so ResendHistory sees them.
+// Invariant: a resend or discard is decided only while all earlier ones are dispatched, so ResendHistory sees
+// them.
 class DeadLetterAdmin final {
  public:
   struct Dependencies {
@@ -43,17 +45,20 @@ class DeadLetterAdmin final {
   explicit DeadLetterAdmin(Dependencies deps) : deps_(deps), history_(deps.store) {}
 
   void List(net::ServerRequest request);
-  void Resend(net::ServerRequest request);
+  void Count(net::ServerRequest request);
+  void ResendOrDiscard(net::ServerRequest request);
 
  private:
   struct Batch;
   bool EarlierCopiesAreDispatched();
-  Result<int64_t> LastResent(const MessageView& dead_letter, const std::string& group);
+  Result<DeadLetterHandling> LastHandling(const MessageView& dead_letter, const std::string& group);
   // These three return kBusy if the request must be repeated.
   Status Prepare(Batch& batch, size_t index);
   Result<store::AppendRequest> BuildCopy(const Batch& batch, const MessageView& dead_letter,
                                          int64_t resent_ms);
   Status CreateRetryTopic(const Batch& batch, const std::string& name);
+  Result<store::AppendRequest> BuildDiscard(const Batch& batch, const MessageView& dead_letter,
+                                            int64_t discarded_ms) const;
   Result<std::string> ChooseRetryTopic(const Batch& batch, const MessageView& dead_letter) const;
   // Whether the group has consumed `topic`, but not the retry topic that every push consumer reads.
   bool HasPulledOnly(const std::string& group, const std::string& topic) const;

@@ -9,14 +9,17 @@
 #include "broker/message/put_message.h"
 #include "common/base/strings.h"
 #include "common/message/message_properties.h"
+#include "common/message/names.h"
 #include "store/api/archive.h"
 
 namespace orbitmq::broker {
 namespace {
 
-// Together these limit the cache to 64 MiB. An evicted window is searched again when it is needed.
 constexpr int64_t kResendWindowOffsets = 1 << 18;
-constexpr size_t kResendWindowsMax = 16;
+// The cache is trimmed to this size before each request. An evicted window is searched again when it is
+// needed.
+constexpr size_t kResendCacheBytesMax = 64 << 20;
+constexpr size_t kResendWindowOverheadBytes = 4 << 10;
 // Keeps the executor available for other requests.
 constexpr int kResendSearchReadsMax = 8;
 constexpr store::ReadLimits kResendSearchLimits{
@@ -29,36 +32,92 @@ std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms) {
                 ToEpochMillis(dead_letter.store_time), ' ', resent_ms);
 }
 
+std::vector<std::string> RetryTopicsIn(const TopicTable& topics) {
+  std::vector<std::string> found;
+  for (const TopicRef& topic : topics.List()) {
+    if (IsRetryTopic(topic->config.topic_name)) found.push_back(topic->config.topic_name);
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
 void ResendHistory::BeginRequest() {
   reads_left_ = kResendSearchReadsMax;
   const uint64_t generation = store_.replication().generation();
   if (std::exchange(generation_, generation) != generation) windows_.clear();
+  size_t bytes = 0;
+  const auto exceeds_cache = [&bytes](const Window& window) {
+    bytes += kResendWindowOverheadBytes + window.resends.size() * sizeof(Resend);
+    return bytes > kResendCacheBytesMax;
+  };
+  windows_.erase(std::ranges::find_if(windows_, exceeds_cache), windows_.end());
 }
 
-Result<int64_t> ResendHistory::LastResent(const MessageView& dead_letter,
-                                          std::span<const std::string> retry_topics) {
-  Window& window = WindowOf(dead_letter);
-  for (const std::string& topic : retry_topics) {
-    if (Status searched = Search(window, topic); !searched.ok()) return searched;
+Result<DeadLetterHandling> ResendHistory::LastHandling(const MessageView& dead_letter,
+                                                       std::span<const std::string> retry_topics) {
+  const auto window = SearchedWindow(dead_letter.topic, dead_letter.queue_offset.value, retry_topics);
+  if (!window.ok()) return window.status();
+  const std::vector<Resend>& resends = (*window)->resends;
+  const auto index = static_cast<size_t>(dead_letter.queue_offset.value - (*window)->begin);
+  const bool handled = index < resends.size() && resends[index].dead_letter == dead_letter.log_offset;
+  return handled ? resends[index].handling : DeadLetterHandling();
+}
+
+Result<PendingDeadLetters> ResendHistory::CountPending(std::string_view group,
+                                                       std::span<const std::string> retry_topics,
+                                                       QueueOffset recent_from) {
+  const QueueKey queue{DlqTopic(group), 0};
+  const auto range = store_.Range(queue).value_or(store::OffsetRange{});
+  // A name with '_' can also be another group's, whose copies then match no dead letter.
+  const std::string own = RetryTopic(group);
+  std::vector<std::string> candidates;
+  for (auto name = std::ranges::lower_bound(retry_topics, own);
+       name != retry_topics.end() && name->starts_with(own); ++name) {
+    if (*name == own || (*name)[own.size()] == '_' || (*name)[own.size()] == '+') candidates.push_back(*name);
   }
-  const auto index = static_cast<size_t>(dead_letter.queue_offset.value - window.begin);
-  const bool resent =
-      index < window.resends.size() && window.resends[index].dead_letter == dead_letter.log_offset;
-  return resent ? window.resends[index].time_ms : int64_t{0};
+  // The cache can still have the history of a deleted topic of the same name, which precedes this one's.
+  const QueueOffset local_min = std::max(range.min, store_.archive().TiersOf(queue).local_min);
+  const auto first_local = store_.ReadUnits(queue, local_min, 1);
+  const auto is_handled = [&](const Resend& resend, int64_t offset) {
+    return resend.handling.time_ms > 0 && (first_local.empty() || offset < local_min.value ||
+                                           resend.dead_letter >= first_local[0].log_offset);
+  };
+  PendingDeadLetters pending;
+  const auto add = [&](int64_t begin, int64_t end) {
+    if (begin >= end) return;
+    pending.count += end - begin;
+    pending.recent += end - std::clamp(recent_from.value, begin, end);
+    pending.latest = QueueOffset{end - 1};
+  };
+  for (int64_t at = range.min.value; at < range.max.value;) {
+    const auto searched = SearchedWindow(queue.topic, at, candidates);
+    if (!searched.ok()) return searched.status();
+    const Window& window = **searched;
+    const int64_t end = std::min(range.max.value, window.begin + kResendWindowOffsets);
+    for (; at < std::min(end, window.begin + std::ssize(window.resends)); ++at) {
+      if (!is_handled(window.resends[static_cast<size_t>(at - window.begin)], at)) add(at, at + 1);
+    }
+    add(std::exchange(at, end), end);
+  }
+  return pending;
 }
 
-ResendHistory::Window& ResendHistory::WindowOf(const MessageView& dead_letter) {
-  const int64_t begin = dead_letter.queue_offset.value / kResendWindowOffsets * kResendWindowOffsets;
-  const auto found = std::ranges::find_if(windows_, [&](const Window& window) {
-    return window.begin == begin && window.queue.topic == dead_letter.topic;
-  });
+Result<const ResendHistory::Window*> ResendHistory::SearchedWindow(
+    std::string_view topic, int64_t offset, std::span<const std::string> retry_topics) {
+  const int64_t begin = offset / kResendWindowOffsets * kResendWindowOffsets;
+  const auto found = std::ranges::find_if(
+      windows_, [&](const Window& window) { return window.begin == begin && window.queue.topic == topic; });
   if (found != windows_.end()) {
     windows_.splice(windows_.begin(), windows_, found);
   } else {
-    if (windows_.size() == kResendWindowsMax) windows_.pop_back();
-    windows_.push_front({.queue = {std::string(dead_letter.topic), 0}, .begin = begin});
+    windows_.push_front({.queue = {std::string(topic), 0}, .begin = begin});
   }
-  return windows_.front();
+  Window& window = windows_.front();
+  for (const std::string& retry_topic : retry_topics) {
+    if (Status searched = Search(window, retry_topic); !searched.ok()) return searched;
+  }
+  if (Status searched = Search(window, std::string(names::kDiscardsTopic)); !searched.ok()) return searched;
+  return &window;
 }
 
 Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
@@ -93,8 +152,7 @@ Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
     for (const Bytes& record : slice.records) {
       const auto copy = DecodeMessage(record.view(), BodyCheck::kTrust);
       if (!copy.ok()) continue;
-      const auto marker = FindProperty(copy->properties, kResentProperty);
-      if (Status added = marker ? AddMarker(window, *marker) : Status(); !added.ok()) return added;
+      if (Status added = AddMarker(window, *copy); !added.ok()) return added;
       searched_to = copy->log_offset + 1;
     }
     at = slice.next_begin.value;
@@ -104,15 +162,20 @@ Status ResendHistory::Search(Window& window, const std::string& retry_topic) {
 
 // Producers can set the property too, and retries carry it to other brokers. A marker therefore counts only
 // if it has the position and the store time of a dead letter, which only that queue's readers know.
-Status ResendHistory::AddMarker(Window& window, std::string_view marker) {
+Status ResendHistory::AddMarker(Window& window, const MessageView& record) {
+  const auto marker = FindProperty(record.properties, kResentProperty);
+  const bool discarded = record.topic == names::kDiscardsTopic;
+  if (!marker || (discarded && FindProperty(record.properties, kOriginGroupProperty) !=
+                                   GroupOfRetryOrDlqTopic(window.queue.topic)))
+    return {};
   std::vector<int64_t> fields;
-  for (const std::string_view field : Split(marker, ' '))
+  for (const std::string_view field : Split(*marker, ' '))
     fields.push_back(ParseInt<int64_t>(field).value_or(-1));
   if (fields.size() != 4 || fields[0] < window.begin || fields[0] - window.begin >= kResendWindowOffsets)
     return {};
   const QueueOffset offset{fields[0]};
-  const Resend resend{LogOffset{fields[1]}, fields[3]};
-  if (resend.time_ms <= 0 || resend.time_ms > INT64_MAX / 2) return {};
+  const Resend resend{LogOffset{fields[1]}, {fields[3], discarded}};
+  if (fields[3] <= 0 || fields[3] > INT64_MAX / 2) return {};
   const store::QueueSlice slice = store_.Read(window.queue, offset, {.messages_max = 1}, nullptr);
   if (Status read = CheckArchiveRead(slice); !read.ok()) return read;
   if (slice.status == store::ReadStatus::kOffsetFoundNull ||
@@ -124,7 +187,8 @@ Status ResendHistory::AddMarker(Window& window, std::string_view marker) {
   const auto index = static_cast<size_t>(offset.value - window.begin);
   if (index >= window.resends.size()) window.resends.resize(std::bit_ceil(index + 1));
   Resend& known = window.resends[index];
-  if (known.dead_letter != resend.dead_letter || known.time_ms < resend.time_ms) known = resend;
+  if (known.dead_letter != resend.dead_letter || known.handling.time_ms < resend.handling.time_ms)
+    known = resend;
   return {};
 }
 

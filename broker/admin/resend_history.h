@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/metadata/topic_table.h"
 #include "common/message/message_codec.h"
 #include "store/api/message_store.h"
 
@@ -18,8 +19,24 @@ namespace orbitmq::broker {
 // The value of kResentProperty.
 std::string ResentMarker(const MessageView& dead_letter, int64_t resent_ms);
 
-// Finds out which dead letters have been resent, by searching the group's retry topics for marked copies
-// (decision 0134). The object is only a cache of that search and has a bounded size.
+// The last thing that an operator did with a dead letter.
+struct DeadLetterHandling {
+  int64_t time_ms = 0;     // 0 while the dead letter is pending.
+  bool discarded = false;  // Otherwise it was resent.
+};
+
+struct PendingDeadLetters {
+  int64_t count = 0;
+  int64_t recent = 0;
+  QueueOffset latest{-1};
+};
+
+// The sorted names of the topics in which a resent dead letter of any group can be.
+std::vector<std::string> RetryTopicsIn(const TopicTable& topics);
+
+// Finds out which dead letters have been resent or discarded, by searching the group's retry topics and the
+// topic of discards for markers (decision 0134). The object is only a cache of that search and has a bounded
+// size.
 //
 // Threads: one executor that may block. `store` must outlive the object.
 class ResendHistory final {
@@ -28,15 +45,20 @@ class ResendHistory final {
 
   // Call before the lookups of each request. It limits how much of the log they read together.
   void BeginRequest();
-  // Returns when `dead_letter` was last resent to queue 0 of one of `retry_topics`, or 0 if never. Only
-  // dispatched copies count. Errors: kBusy if the search must continue in another request (the text names the
-  // remaining work), kIoError or kUnavailable if a copy or its dead letter cannot be read.
-  Result<int64_t> LastResent(const MessageView& dead_letter, std::span<const std::string> retry_topics);
+  // Returns when `dead_letter` was last discarded, or resent to queue 0 of one of `retry_topics`. Only
+  // dispatched markers count. Errors: kBusy if the search must continue in another request (the text names
+  // the remaining work), kIoError or kUnavailable if a marker or its dead letter cannot be read.
+  Result<DeadLetterHandling> LastHandling(const MessageView& dead_letter,
+                                          std::span<const std::string> retry_topics);
+  // Counts the group's dead letters that were neither resent nor discarded. `retry_topics` is the result of
+  // RetryTopicsIn. Errors: as above.
+  Result<PendingDeadLetters> CountPending(std::string_view group, std::span<const std::string> retry_topics,
+                                          QueueOffset recent_from);
 
  private:
   struct Resend {
     LogOffset dead_letter{-1};
-    int64_t time_ms = 0;
+    DeadLetterHandling handling{};
   };
   // How far a retry topic has been searched.
   struct SearchPosition {
@@ -52,9 +74,11 @@ class ResendHistory final {
     std::vector<Resend> resends{};  // Indexed by queue offset minus `begin`; grows on demand.
     std::map<std::string, SearchPosition> searched_to{};  // By retry topic.
   };
-  Window& WindowOf(const MessageView& dead_letter);
+  // Returns the window of this offset, once it has all markers of `retry_topics` and all discards.
+  Result<const Window*> SearchedWindow(std::string_view topic, int64_t offset,
+                                       std::span<const std::string> retry_topics);
   Status Search(Window& window, const std::string& retry_topic);
-  Status AddMarker(Window& window, std::string_view marker);
+  Status AddMarker(Window& window, const MessageView& record);
 
   store::MessageStore& store_;
   uint64_t generation_ = 0;    // Of the log that `windows_` describes.

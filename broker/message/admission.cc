@@ -155,4 +155,9 @@ Status AdmitMessage(const PutMessage& message, std::string_view sent_to, RecordC
   return AdmitProperties(message.properties, crc);
 }
 
+void AdmitFailure(PutMessage& copy, const ConsumeFailure& failure) {
+  ReplaceFailure(copy.properties, copy.reconsume_times, failure);
+  if (!HasRoomForAllAllowances(copy.properties)) RemoveFailure(copy.properties);
+}
+
 }  // namespace orbitmq::broker

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "broker/message/put_message.h"
+#include "common/message/consume_failure.h"
 
 // Decides whether properties from a client may enter the log. Threads: any.
 //
@@ -29,5 +30,10 @@ Status AdmitEntries(std::span<const BatchEntry> entries, RecordCrc crc);
 // exceed the limit, because Apache's broker or 0.1.0 may have admitted its original, and an ordered consumer
 // cannot continue until it is stored. Its copies omit the properties that do not fit.
 Status AdmitMessage(const PutMessage& message, std::string_view sent_to, RecordCrc crc);
+
+// Replaces the failure that a retry or dead letter records; call it once `copy` has its retry count. A
+// failure has no allowance, so it is recorded only if the message stays within
+// limits::kBinaryPropertiesBytesMax.
+void AdmitFailure(PutMessage& copy, const ConsumeFailure& failure);
 
 }  // namespace orbitmq::broker

@@ -14,6 +14,8 @@ inline constexpr size_t kPopRepliesBytesMax = size_t{64} << 20;
 inline constexpr size_t kPopReadingGroupsMax = 16;
 // How many expired deliveries still accept a late ack, newest first. Older ones are redelivered regardless.
 inline constexpr size_t kPopLateAcksMax = 100'000;
+// How many failed deliveries keep their reason until they are retried. Further retries have no reason.
+inline constexpr size_t kPopFailuresMax = 20'000;
 // How many messages of one queue may wait behind their message groups. Pops do not pass a further one.
 inline constexpr size_t kPopWaitingPerQueueMax = 1024;
 // Exceeding either of these returns INVALID_PARAMETER.

@@ -11,6 +11,7 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
+#include "remoting/protocol/headers/failure_fields.h"
 #include "remoting/rpc/replies.h"
 
 namespace orbitmq::broker {
@@ -128,6 +129,7 @@ class PopRequestDecoder final {
     if (!renewal) return std::nullopt;
     renewal->invisible = Millis(header->invisible_time);
     renewal->skip_retry_count = header->suspend;
+    renewal->failure = proto::FailureInRequest(request_.command());
     return *std::move(renewal);
   }
 

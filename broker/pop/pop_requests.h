@@ -12,6 +12,7 @@
 #include "broker/pop/pop_leases.h"
 #include "broker/service/master_services.h"
 #include "common/filter/message_filter.h"
+#include "common/message/consume_failure.h"
 #include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/protocol/headers/grpc_endpoint.h"
 #include "remoting/rpc/rpc_server.h"
@@ -59,6 +60,7 @@ struct PopRenewal {
   int32_t revive_queue = 0;
   Millis invisible{};
   bool skip_retry_count = false;
+  ConsumeFailure failure{};
 };
 
 // An operator's request to end deliveries early.

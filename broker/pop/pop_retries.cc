@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/message/admission.h"
 #include "broker/message/retry_owners.h"
 #include "broker/metadata/retry_limit.h"
 #include "broker/pop/limits.h"
@@ -183,6 +184,14 @@ void PopRetries::Remove(PopQueue& queue, OffsetRun offsets) {
   if (queue.ordered || !queue.message_groups.ready().empty()) deps_.on_ordered_queue_unblocked(queue);
 }
 
+std::shared_ptr<const ConsumeFailure> PopRetries::KeepFailure(const ConsumeFailure& failure) {
+  if (failure.consumer.empty() || std::cmp_greater(failure_token_.use_count(), limits::kPopFailuresMax))
+    return nullptr;
+  const auto kept =
+      std::make_shared<std::pair<ConsumeFailure, std::shared_ptr<const int>>>(failure, failure_token_);
+  return {kept, &kept->first};
+}
+
 bool PopRetries::waits_for_log() const {
   return copying_bytes_ >= kCopyingBytesMax || !deps_.journal.status().ok() || deps_.journal.congested();
 }
@@ -288,6 +297,7 @@ std::optional<PopRetries::Copy> PopRetries::ExpireOne(PopQueue& queue, int64_t o
       message.skip_retry_count = true;
   }
   if (queue.ordered && (message.skip_retry_count || message.redeliveries < RetriesMax(queue))) {
+    message.failure = nullptr;
     deps_.tracker.Put(queue, offset, message);
     deps_.counters.expired.Add();
     deps_.on_ordered_queue_unblocked(queue);
@@ -357,6 +367,7 @@ bool PopRetries::RetriesInPlace(const PopMessageRef& ref, const StoredMessage& o
   if (message.message_group == MessageGroup::kNone || IsLastAttempt(queue, original.view, message) ||
       in_expiring_segment_.contains(ref))
     return false;
+  message.failure = nullptr;
   deps_.tracker.Put(queue, ref.offset, message);
   if (!message.skip_retry_count) deps_.counters.expired.Add();
   deps_.on_ordered_queue_unblocked(queue);
@@ -402,6 +413,9 @@ Result<store::AppendRequest> PopRetries::BuildCopy(const PopQueue& queue, int64_
   copy.store_host = deps_.service.identity.store_host;
   copy.reconsume_times =
       static_cast<int32_t>(std::min<int64_t>(retries + (message.skip_retry_count ? 0 : 1), INT32_MAX));
+  // A release is no attempt, so the last failure is still the one that the original records.
+  if (message.failure != nullptr || copy.reconsume_times != original.reconsume_times)
+    AdmitFailure(copy, message.failure != nullptr ? *message.failure : ConsumeFailure());
   AddRetryProperties(copy, queue, original, offset, message);
   auto append = MakeAppend(std::move(copy), RecordCrcOf(*options));
   if (!append.ok()) return append;
@@ -459,7 +473,8 @@ void PopRetries::AppendCopies(std::vector<Copy> copies, const Status& journaled)
 void PopRetries::OnCopyStored(const PopMessageRef& ref, int64_t copy_offset) {
   const InFlightMessage* found = deps_.tracker.Find(ref);
   if (found == nullptr) return;  // The group's offset was moved during the copy.
-  const InFlightMessage message = *found;
+  InFlightMessage message = *found;
+  message.failure = nullptr;  // A late ack does not need it.
   PopQueue& queue = *deps_.tracker.Find(ref.queue);
   const std::string group = queue.group;  // FindOrCreate may drop the queue.
   const std::string_view topic = ParentOrSelf(proto::PoppedTopic(queue.queue.topic, group));

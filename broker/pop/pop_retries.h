@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -55,6 +56,9 @@ class PopRetries final {
   // Acknowledges the deliveries that match the handle. For a recently expired delivery, acknowledges or
   // cancels its copy instead. Returns the offsets that are being copied; the caller must retry those later.
   std::vector<int64_t> Ack(PopQueue& queue, std::span<const int64_t> offsets, int64_t handle_ms);
+
+  // Returns the value for InFlightMessage::failure, which is null at limits::kPopFailuresMax.
+  std::shared_ptr<const ConsumeFailure> KeepFailure(const ConsumeFailure& failure);
 
   // Processes a bounded number of expired messages. The read pool reads those that are not in memory.
   void Expire();
@@ -125,6 +129,8 @@ class PopRetries final {
   LogOffset expiring_end_;
   bool finding_expiring_ = false;                // FindMessagesBelow is in progress.
   std::set<PopMessageRef> in_expiring_segment_;  // Messages whose segment is about to be deleted.
+  // Each kept failure shares this object, so its use count tells how many there are.
+  std::shared_ptr<const int> failure_token_ = std::make_shared<const int>();
   LogThrottle error_log_throttle_;
   Lifetime lifetime_;
 };

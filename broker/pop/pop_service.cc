@@ -488,6 +488,7 @@ void PopService::Renew(net::ServerRequest request, const PopRenewal& renewal) {
   message.ExpireAt(deps_.env.clock().Monotonic() + renewal.invisible);
   if (BugInjected(Bug::kLeaseSurvivesChange)) message.lease = found->lease;
   message.skip_retry_count = renewal.skip_retry_count;
+  message.failure = term_->retries.KeepFailure(renewal.failure);
   // As in Apache's broker, the handle of an ordered pop keeps its popTime.
   if (renewal.revive_queue != proto::kOrderedReviveQueue)
     message.renewed_ms = std::max(message.renewed_ms, now_ms);

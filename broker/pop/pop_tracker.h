@@ -19,6 +19,7 @@
 #include "broker/pop/pop_consumers.h"
 #include "broker/pop/pop_journal.h"
 #include "broker/pop/pop_leases.h"
+#include "common/message/consume_failure.h"
 
 namespace orbitmq::broker {
 
@@ -67,6 +68,8 @@ struct InFlightMessage {
   uint64_t completed_before = 0;
   PopLease lease{};
   MessageGroup message_group = MessageGroup::kNone;  // Set by unordered pops. Not journaled.
+  // Why the consumer has postponed this delivery; null if it has not said. Not journaled.
+  std::shared_ptr<const ConsumeFailure> failure{};
 
   // `due`, or later if a lease extends it. A heartbeat does not touch the messages; `due` catches up on
   // expiry.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/message/admission.h"
 #include "broker/message/record_resolver.h"
 #include "broker/message/timer_messages.h"
 #include "broker/metadata/retry_limit.h"
@@ -16,6 +17,7 @@
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
+#include "remoting/protocol/headers/failure_fields.h"
 #include "remoting/rpc/replies.h"
 #include "store/api/inner_batch.h"
 
@@ -139,11 +141,13 @@ Result<RetryRouter::Destination> RetryRouter::DeadLetterDestination(std::string_
 }
 
 std::optional<PutRejection> RetryRouter::BuildRetryMessage(const MessageView& message, std::string_view group,
+                                                           const ConsumeFailure& failure,
                                                            const Destination& destination,
                                                            PutMessage& put) const {
   put = CopyStoredMessage(message, {destination.topic->config.topic_name, destination.queue_id});
   put.store_host = deps_.identity.store_host;
   ++put.reconsume_times;
+  AdmitFailure(put, failure);
   RemoveUntrustedRetryTopic(put, message.topic);
   if (!FindProperty(put.properties, property::kRetryTopic)) {
     AppendProperty(put.properties, property::kRetryTopic, message.topic);
@@ -178,7 +182,8 @@ std::optional<PutRejection> RetryRouter::BuildRetryMessage(const MessageView& me
 void RetryRouter::Resend(net::ServerRequest request, const Header& header, const MessageView& message,
                          Destination destination) {
   PutMessage put;
-  auto rejection = BuildRetryMessage(message, header.group, destination, put);
+  const ConsumeFailure failure = proto::FailureInRequest(request.command());
+  auto rejection = BuildRetryMessage(message, header.group, failure, destination, put);
   if (!rejection && put.properties.size() > kPropertiesBytesMax && destination.delay_level > 0) {
     deps_.env.log().Warn(
         "moving a message directly to the dead-letter queue: its properties are too large for a retry",
@@ -189,7 +194,7 @@ void RetryRouter::Resend(net::ServerRequest request, const Header& header, const
     auto dead_letters = DeadLetterDestination(header.group, request.holder());
     if (!dead_letters.ok()) return ReplyBadRequest(request, dead_letters.status());
     destination = *std::move(dead_letters);
-    rejection = BuildRetryMessage(message, header.group, destination, put);
+    rejection = BuildRetryMessage(message, header.group, failure, destination, put);
   }
   if (put.properties.size() > kPropertiesBytesMax) {
     // Fall back to the stored properties, which are known to fit.

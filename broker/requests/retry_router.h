@@ -12,6 +12,7 @@
 #include "broker/metadata/topic_table.h"
 #include "broker/quota/quota_ledger.h"
 #include "broker/stats/broker_stats.h"
+#include "common/message/consume_failure.h"
 #include "common/message/message_codec.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/rpc/rpc_server.h"
@@ -59,7 +60,8 @@ class RetryRouter final {
   Result<Destination> DeadLetterDestination(std::string_view group, Holder consumer);
   // Builds the message to store for `destination`, applying its delay level if it has one.
   std::optional<PutRejection> BuildRetryMessage(const MessageView& message, std::string_view group,
-                                                const Destination& destination, PutMessage& put) const;
+                                                const ConsumeFailure& failure, const Destination& destination,
+                                                PutMessage& put) const;
   void Resend(net::ServerRequest request, const Header& header, const MessageView& message,
               Destination destination);
 

@@ -293,6 +293,9 @@ std::optional<PutRejection> SendHandler::RedirectRetry(const Header& header,
                                                        const net::ServerRequest& request, PutMessage& message,
                                                        TopicRef& topic) const {
   if (!IsRetryTopic(header.topic)) return std::nullopt;
+  // Other clients than our SDK pass on the record of an earlier failure.
+  const auto failure = FindFailure(message.properties, message.reconsume_times).value_or(RecordedFailure());
+  AdmitFailure(message, BoundedFailure(failure.reason, failure.consumer));
   const std::string group(GroupOfRetryOrDlqTopic(header.topic));
   const auto config = deps_.groups.FindOrCreate(group, request.holder());
   if (!config.ok()) {

@@ -254,6 +254,26 @@ ReceivedMessage WithReconsumeTimes(const ReceivedMessage& message, int32_t recon
   return ReceivedRep::Derive(message, std::move(rep));
 }
 
+ReceivedMessage WithFailure(const ReceivedMessage& message, ConsumeFailure failure) {
+  ReceivedRep rep = ReceivedRep::Of(message);
+  rep.failure = std::make_shared<const ConsumeFailure>(std::move(failure));
+  return ReceivedRep::Derive(message, std::move(rep));
+}
+
+ConsumeFailure FailureToReport(const ReceivedMessage& message) {
+  const ReceivedRep& rep = ReceivedRep::Of(message);
+  return rep.failure ? *rep.failure : ConsumeFailure();
+}
+
+namespace {
+
+RecordedFailure LastFailureOf(const ReceivedMessage& message) {
+  const ReceivedRep& rep = ReceivedRep::Of(message);
+  if (rep.failure) return {rep.failure->reason, rep.failure->consumer};
+  return FindFailure(rep.view.properties, rep.reconsume_times).value_or(RecordedFailure());
+}
+
+}  // namespace
 }  // namespace client
 
 using client::ReceivedRep;
@@ -297,6 +317,8 @@ const MessageQueue& ReceivedMessage::queue() const {
 int64_t ReceivedMessage::queue_offset() const { return ReceivedRep::Of(*this).queue_offset; }
 int64_t ReceivedMessage::log_offset() const { return ReceivedRep::Of(*this).view.log_offset.value; }
 int32_t ReceivedMessage::reconsume_times() const { return ReceivedRep::Of(*this).reconsume_times; }
+std::string_view ReceivedMessage::failure_reason() const { return client::LastFailureOf(*this).reason; }
+std::string_view ReceivedMessage::failure_consumer() const { return client::LastFailureOf(*this).consumer; }
 WallTime ReceivedMessage::born_time() const { return ReceivedRep::Of(*this).view.born_time; }
 WallTime ReceivedMessage::store_time() const { return ReceivedRep::Of(*this).view.store_time; }
 std::string ReceivedMessage::born_host() const { return ReceivedRep::Of(*this).view.born_host.ToString(); }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/bytes.h"
+#include "common/message/consume_failure.h"
 #include "common/message/message_codec.h"
 #include "orbitmq/received_message.h"
 #include "orbitmq/result.h"
@@ -45,6 +46,7 @@ struct ReceivedRep {
   std::shared_ptr<const PopReceipt> receipt;             // Null unless the message was popped.
   std::shared_ptr<const QualifiedMessage> qualified;     // Set by StripNamespace.
   std::shared_ptr<const ReceivedRep> decoded;            // Set by Derive. Keeps the response alive.
+  std::shared_ptr<const ConsumeFailure> failure;         // Set by WithFailure.
 
   // Returns the representation of `message`, or that of an empty message if it was moved from.
   static const ReceivedRep& Of(const ReceivedMessage& message);
@@ -88,6 +90,12 @@ size_t MemoryOf(const ReceivedMessage& message);
 
 // Returns a copy of the message with a different retry count.
 ReceivedMessage WithReconsumeTimes(const ReceivedMessage& message, int32_t reconsume_times);
+
+// Returns a copy of a message that this consumer has failed to process. Every request that returns the copy
+// to a broker reports the failure, and a listener that receives it again can read it.
+ReceivedMessage WithFailure(const ReceivedMessage& message, ConsumeFailure failure);
+// Returns what WithFailure has set, or else an empty failure.
+ConsumeFailure FailureToReport(const ReceivedMessage& message);
 
 // Builds the send-back request for a message, except for the delay level and the retry limit.
 proto::ConsumerSendMsgBackRequestHeader SendBackHeader(const std::string& group,

@@ -213,14 +213,15 @@ void PopClient::SendChangeInvisibleTime(const ReceivedMessage& message,
   header.extra_info = ReceiptHandleOf(message);
   const auto reply = std::make_shared<Reply>();
   MasterCall call = MasterCallFor(message);
-  call.send = [&instance = member_.instance(), header, reply](const Endpoint& master, Duration timeout,
-                                                              Completion<Done> sent) {
+  call.send = [&instance = member_.instance(), header, reply, failure = FailureToReport(message)](
+                  const Endpoint& master, Duration timeout, Completion<Done> sent) {
     auto on_response = [reply, sent = std::move(sent)](Result<Reply> response) mutable {
       if (!response.ok()) return sent(response.status());
       *reply = *response;
       sent(Done{});
     };
-    net::PopStub(instance.rpc()).ChangeInvisibleTime(master, header, timeout, std::move(on_response));
+    net::PopStub(instance.rpc())
+        .ChangeInvisibleTime(master, header, failure, timeout, std::move(on_response));
   };
   Send("change invisible time", std::move(call),
        [message, reply, done = std::move(done)](Result<Done> result) mutable {
@@ -233,9 +234,9 @@ void PopClient::DeadLetter(const ReceivedMessage& message) {
   header.delay_level = -1;
   header.max_reconsume_times = 0;
   MasterCall call = MasterCallFor(message);
-  call.send = [&instance = member_.instance(), header](const Endpoint& master, Duration timeout,
-                                                       Completion<Done> sent) {
-    instance.broker().SendBack(master, header, timeout, std::move(sent));
+  call.send = [&instance = member_.instance(), header, failure = FailureToReport(message)](
+                  const Endpoint& master, Duration timeout, Completion<Done> sent) {
+    instance.broker().SendBack(master, header, failure, timeout, std::move(sent));
   };
   Send("dead letter", std::move(call), [this, message](Result<Done> result) {
     if (result.ok()) AckSoon(message);

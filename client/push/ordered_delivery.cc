@@ -237,7 +237,8 @@ void OrderedDelivery::OnFailed(QueueState& state, const ConsumeTask& call, size_
     ++exhausted;
   for (const ReceivedMessage& message : failed) {
     state.queue->window().Find(message.queue_offset())->message =
-        WithReconsumeTimes(message, std::min(message.reconsume_times(), INT32_MAX - 1) + 1);
+        WithReconsumeTimes(call.AsFailed(message, instance_.client_id()),
+                           std::min(message.reconsume_times(), INT32_MAX - 1) + 1);
   }
   if (exhausted < failed.size()) {
     member_.log().Warn(
@@ -283,7 +284,7 @@ void OrderedDelivery::DeadLetter(QueueState& state, size_t count) {
         {{"queue", QueueToString(queue->queue())}, {"offset", offset}, {"reason", outcome.ToString()}});
     Pause(state, options_.ordered_pause);
   };
-  instance_.broker().SendBack(*master, header, instance_.options().request_timeout,
+  instance_.broker().SendBack(*master, header, FailureToReport(message), instance_.options().request_timeout,
                               BeginRequest(state, then));
 }
 

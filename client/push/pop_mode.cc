@@ -242,7 +242,7 @@ void PopMode::AckOrNack(InFlightBatch& in_flight, const Lease& lease, MonoTime n
   } else if (!expired && skipped) {
     pop_client_.Release(message);
   } else if (!expired) {
-    Nack(message, lease.task->delay_level);
+    Nack(lease.task->AsFailed(message, member_.instance().client_id()), lease.task->delay_level);
   }
   if (expired && !skipped) {
     member_.log().Warn(

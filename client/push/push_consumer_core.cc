@@ -45,6 +45,8 @@ MessageListener HideNamespace(Namespace name_space, MessageListener listener) {
         to.acked_count = from.acked_count;
         to.sent_back = std::move(from.sent_back);
         to.pause = from.pause;
+        to.failure_reason = std::move(from.failure_reason);
+        to.failure_reasons = std::move(from.failure_reasons);
       }
     } copy_back{own, context};
     return inner(stripped, own);
@@ -418,7 +420,8 @@ void PushConsumerCore::FinishOrSendBack(std::span<const ConsumeTask> tasks) {
       if (task.Succeeded(i)) {
         queue->Finish(task.messages[i].queue_offset());
       } else if (withdrawal_ == Withdrawal::kNone) {  // Otherwise the queue's next owner retries the message.
-        send_backs_.SendBack(queue, task.messages[i], task.delay_level);
+        send_backs_.SendBack(queue, task.AsFailed(task.messages[i], instance_->client_id()),
+                             task.delay_level);
       }
     }
   }
@@ -474,7 +477,8 @@ void PushConsumerCore::ScanTimeouts() {
     for (const ReceivedMessage& message : stuck) {
       log().Warn("listener exceeded consume_timeout; sending its message back for a retry",
                  {{"queue", QueueToString(name)}, {"offset", message.queue_offset()}});
-      send_backs_.SendBack(queue, message, kTimedOutLevel);
+      const auto failure = BoundedFailure("the listener exceeded consume_timeout", instance_->client_id());
+      send_backs_.SendBack(queue, WithFailure(message, failure), kTimedOutLevel);
     }
   }
 }

@@ -59,6 +59,7 @@ void SendBacks::SendBack(const QueuePtr& queue, const ReceivedMessage& message, 
   ProcessQueue::Entry* entry = queue->window().Find(message.queue_offset());
   // The message may already have been sent back because its listener timed out.
   if (entry == nullptr || entry->sending_back) return;
+  entry->message = message;  // A repeated request and a local retry need the failure too.
   if (deps_.member.options().model == MessageModel::kBroadcasting) {
     if (delay_level < 0 || message.reconsume_times() >= deps_.reconsume_times_max)
       return DropBroadcastMessage(deps_.member, *queue, message);
@@ -73,7 +74,8 @@ void SendBacks::SendBack(const QueuePtr& queue, const ReceivedMessage& message, 
   header.delay_level = delay_level;
   header.max_reconsume_times = deps_.reconsume_times_max;
   deps_.member.instance().broker().SendBack(
-      *master, header, kSendBackTimeout, [weak = Weak(), queue, message, delay_level](Result<Done> result) {
+      *master, header, FailureToReport(message), kSendBackTimeout,
+      [weak = Weak(), queue, message, delay_level](Result<Done> result) {
         const auto self = weak.lock();
         if (!self) return;
         if (result.ok() || BugInjected(Bug::kIgnoreFailedSendBack)) {
@@ -114,6 +116,7 @@ void SendBacks::PublishToRetryTopic(const QueuePtr& queue, const ReceivedMessage
   RemoveProperty(retry.properties, property::kTransactionPrepared);
   RemoveProperty(retry.properties, property::kReconsumeTime);
   RemoveProperty(retry.properties, property::kMaxReconsumeTimes);
+  ReplaceFailure(retry.properties, retry.reconsume_times, FailureToReport(message));
   const int64_t offset = message.queue_offset();
   send.details->done = [weak = Weak(), queue, offset, delay_level](Result<SendResult> result) {
     const auto self = weak.lock();

@@ -39,7 +39,8 @@ class SendBacks final {
     if (retry_sender_) std::exchange(retry_sender_, nullptr)->Close();
   }
 
-  // Does nothing if the message is already being sent back. A broadcasting consumer retries locally.
+  // `message` comes from WithFailure. Does nothing if it is already being sent back. A broadcasting consumer
+  // retries locally.
   void SendBack(const QueuePtr& queue, const ReceivedMessage& message, int32_t delay_level);
   bool idle() const { return in_flight_ == 0; }
 

@@ -5,12 +5,15 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "client/message/received_rep.h"
 #include "common/base/clock.h"
 #include "orbitmq/message_listener.h"
 
@@ -48,6 +51,8 @@ struct ConsumeTask {
   std::vector<int64_t> sent_back{};
   Duration took{0};
   std::string error;  // The listener's exception, or the reason that a message is unreadable.
+  std::string failure_reason{};
+  std::map<int64_t, std::string> failure_reasons{};
 
   // Whether the listener processed the message at `index`. If not, the message is redelivered.
   bool Succeeded(size_t index) const {
@@ -56,6 +61,13 @@ struct ConsumeTask {
   }
   bool AllSucceeded() const {
     return result == ConsumeResult::kSuccess && acked_count >= messages.size() && sent_back.empty();
+  }
+  // Returns `message`, which is one of `messages` or a copy of one, with the reason that it failed.
+  ReceivedMessage AsFailed(const ReceivedMessage& message, std::string_view client_id) const {
+    const auto own = failure_reasons.find(message.queue_offset());
+    const std::string& common = outcome == Outcome::kThrew ? error : failure_reason;
+    return WithFailure(message,
+                       BoundedFailure(own != failure_reasons.end() ? own->second : common, client_id));
   }
 };
 // Keeps the entire batch alive.

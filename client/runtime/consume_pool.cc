@@ -452,6 +452,7 @@ void ConsumePool::CallListener(State& state, ConsumeTask& task) {
       } else {
         unreadable.push_back(message.queue_offset());
         task.error = decompressed.status().ToString();
+        task.failure_reasons[message.queue_offset()] = task.error;
       }
     }
   }
@@ -481,6 +482,8 @@ void ConsumePool::CallListener(State& state, ConsumeTask& task) {
   task.pause = context.pause;
   task.acked_count = context.acked_count;
   task.sent_back = std::move(context.sent_back);
+  task.failure_reason = std::move(context.failure_reason);
+  task.failure_reasons.merge(context.failure_reasons);
   task.took = clock.Monotonic() - began;
 }
 

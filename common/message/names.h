@@ -37,6 +37,8 @@ inline constexpr std::string_view kOffsetJournalGroup = "CID_RMQ_SYS_ORBITMQ_OFF
 inline constexpr std::string_view kUnknownGroups = "CID_RMQ_SYS_ORBITMQ_UNKNOWN_GROUPS";
 // OrbitMQ only: records topic and group changes in controller mode.
 inline constexpr std::string_view kMetadataTopic = "rmq_sys_ORBITMQ_METADATA";
+// OrbitMQ only: records which dead letters have been discarded.
+inline constexpr std::string_view kDiscardsTopic = "rmq_sys_ORBITMQ_DISCARDS";
 // Apache's clients write their traces to topics with this prefix if their access channel is CLOUD.
 inline constexpr std::string_view kCloudTracePrefix = "rmq_sys_TRACE_DATA_";
 inline constexpr std::string_view kReviveTopicPrefix = "rmq_sys_REVIVE_LOG_";

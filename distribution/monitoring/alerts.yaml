@@ -216,10 +216,11 @@ groups:
 
       - alert: OrbitMQDeadLetters
         expr: >
-          increase(rocketmq_send_to_dlq_messages_total[10m]) > 0
-          or (rocketmq_send_to_dlq_messages_total
-              unless rocketmq_send_to_dlq_messages_total offset 10m
-              and on (job, instance) up offset 10m == 1)
+          (increase(rocketmq_send_to_dlq_messages_total[10m]) > 0
+           or (rocketmq_send_to_dlq_messages_total
+               unless rocketmq_send_to_dlq_messages_total offset 10m
+               and on (job, instance) up offset 10m == 1))
+          unless on (job, instance, consumer_group) rocketmq_dlq_pending_messages == 0
         labels: {severity: warning}
         annotations:
           summary: "The group {{ $labels.consumer_group }} failed to process messages of {{ $labels.topic }}."

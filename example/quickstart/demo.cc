@@ -75,6 +75,7 @@ ConsumeResult Ship(Messages orders, orbitmq::ConsumeContext& context) {
       NumberOf(order) % 30 != 0)
     return ConsumeResult::kSuccess;
   if (NumberOf(order) % 90 == 0) context.delay_level = -1;
+  context.failure_reason = "the carrier rejected the address";
   return ConsumeResult::kReconsumeLater;
 }
 

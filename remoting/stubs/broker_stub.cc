@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "remoting/protocol/bodies/groups/lock_epochs.h"
+#include "remoting/protocol/headers/failure_fields.h"
 #include "remoting/protocol/headers/headers.h"
 #include "remoting/stubs/stub_call.h"
 
@@ -96,8 +97,9 @@ void BrokerStub::Pull(const Endpoint& to, const proto::PullMessageRequestHeader&
 }
 
 void BrokerStub::SendBack(const Endpoint& to, const proto::ConsumerSendMsgBackRequestHeader& header,
-                          Duration timeout, Completion<Done> done) {
-  Invoke(rpc_, to, MakeRequest(RequestCode::kConsumerSendMsgBack, header), timeout, std::move(done));
+                          const ConsumeFailure& failure, Duration timeout, Completion<Done> done) {
+  Invoke(rpc_, to, proto::WithFailureFields(MakeRequest(RequestCode::kConsumerSendMsgBack, header), failure),
+         timeout, std::move(done));
 }
 
 void BrokerStub::EndTransaction(const Endpoint& to, const proto::EndTransactionRequestHeader& header,

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/completion.h"
+#include "common/message/consume_failure.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/heartbeat.h"
 #include "remoting/protocol/headers/client.h"
@@ -68,8 +69,8 @@ class BrokerStub final {
                   BytesChain body, Completion<Done> sent);
   void Pull(const Endpoint& to, const proto::PullMessageRequestHeader& header, Duration timeout,
             Completion<PullReply> done);
-  void SendBack(const Endpoint& to, const proto::ConsumerSendMsgBackRequestHeader& header, Duration timeout,
-                Completion<Done> done);
+  void SendBack(const Endpoint& to, const proto::ConsumerSendMsgBackRequestHeader& header,
+                const ConsumeFailure& failure, Duration timeout, Completion<Done> done);
 
   // Commits or rolls back a transaction, or leaves it open. `remark` explains, for the broker's log, why it
   // is left open. Brokers do not respond in that case, so `done` is called as soon as the request has been

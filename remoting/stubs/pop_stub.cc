@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "remoting/protocol/headers/failure_fields.h"
 #include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::net {
@@ -69,10 +70,11 @@ void PopStub::AckBatch(const Endpoint& to, const proto::BatchAcks& acks, Duratio
 }
 
 void PopStub::ChangeInvisibleTime(const Endpoint& to, const proto::ChangeInvisibleTimeRequestHeader& header,
-                                  Duration timeout,
+                                  const ConsumeFailure& failure, Duration timeout,
                                   Completion<proto::ChangeInvisibleTimeResponseHeader> done) {
-  rpc_.Call(to, MakeRequest(RequestCode::kChangeMessageInvisibletime, header), timeout,
-            ExpectHeader(std::move(done)));
+  rpc_.Call(to,
+            proto::WithFailureFields(MakeRequest(RequestCode::kChangeMessageInvisibletime, header), failure),
+            timeout, ExpectHeader(std::move(done)));
 }
 
 void PopStub::Notification(const Endpoint& to, const proto::NotificationRequestHeader& header,

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "common/base/completion.h"
+#include "common/message/consume_failure.h"
 #include "remoting/protocol/bodies/groups/client_bodies.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "remoting/protocol/bodies/topics/lite_topics.h"
@@ -36,7 +37,8 @@ class PopStub final {
            Completion<Done> done);
   void AckBatch(const Endpoint& to, const proto::BatchAcks& acks, Duration timeout, Completion<Done> done);
   void ChangeInvisibleTime(const Endpoint& to, const proto::ChangeInvisibleTimeRequestHeader& header,
-                           Duration timeout, Completion<proto::ChangeInvisibleTimeResponseHeader> done);
+                           const ConsumeFailure& failure, Duration timeout,
+                           Completion<proto::ChangeInvisibleTimeResponseHeader> done);
   void Notification(const Endpoint& to, const proto::NotificationRequestHeader& header, Duration timeout,
                     Completion<proto::NotificationResponseHeader> done);
   void QueryAssignment(const Endpoint& to, const proto::QueryAssignmentRequestBody& body, Duration timeout,

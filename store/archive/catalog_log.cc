@@ -21,7 +21,10 @@ constexpr int64_t kSegmentBytesPerDeletion = 2048;
 
 QueueKey CatalogQueue() { return {std::string(names::kMetadataTopic), kArchiveCatalogQueue}; }
 
-bool IsArchivedTopic(std::string_view topic) { return !IsSystemTopic(topic) && !IsLightQueue(topic); }
+bool IsArchivedTopic(std::string_view topic) {
+  // The record of a discard must last as long as its dead letter.
+  return (!IsSystemTopic(topic) && !IsLightQueue(topic)) || topic == names::kDiscardsTopic;
+}
 
 Status CatalogLog::Load() {
   const auto unreadable = [](const Status& why) {

@@ -90,6 +90,7 @@ orbitmq_test(NAME broker_features_test
     replication/missing_slave_test.cc
     requests/assignment_test.cc
     requests/dead_letters_test.cc
+    requests/failure_record_test.cc
     requests/group_start_test.cc
     requests/packed_batches_test.cc
     service/retention_hold_test.cc

@@ -203,6 +203,8 @@ inline const std::map<int32_t, net::MakeSample> kSamples = {
     {Code::kLiteSubscriptionCtl, LiteSubscription},
     {Code::kBatchAckMessage, BatchOfAcks},
     {Code::kResendDeadLetters, Sample<proto::DeadLettersRequestHeader>},
+    {Code::kDiscardDeadLetters, Sample<proto::DeadLettersRequestHeader>},
+    {Code::kCountDeadLetters, Sample<proto::DeadLettersRequestHeader>},
     {Code::kGetDeadLetterStates, Sample<proto::DeadLettersRequestHeader>},
     {Code::kGetInFlightMessages, Sample<proto::GetInFlightRequestHeader>},
     {Code::kReleaseInFlightMessages, Sample<proto::ReleaseInFlightRequestHeader>},

@@ -62,6 +62,7 @@ orbitmq_test(NAME served_client_test
     producer/request_test.cc
     producer/sharding_key_test.cc
     push/broadcast_test.cc
+    push/failure_reason_test.cc
     push/handover_test.cc
     push/ordered_test.cc
     push/queue_turns_test.cc

@@ -278,6 +278,7 @@ def every_query_and_preview_works_under_traffic(plain, _):
         ("POST", "/groups/billing/reset", {"topic": "orders", "to": "newest"}),
         ("POST", "/groups/warehouse/in-flight/release", {"offset": held["offset"], "olderThanSeconds": 1}),
         ("POST", "/groups/shipping/dead-letters/resend", {"ids": [dead["offsetMsgId"]], "again": True}),
+        ("POST", "/groups/shipping/dead-letters/discard", {"ids": [dead["offsetMsgId"]]}),
         ("POST", "/topics/reminders/timers/recall", {"handle": timer["recallHandle"]}),
         (
             "POST",

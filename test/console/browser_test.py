@@ -384,10 +384,14 @@ def dead_letters_are_exported_and_resent(site):
     browser.click("", before[1]["msgId"], "input")
     browser.change("Resend selected", {}, result=["are resent", before[1]["msgId"]])
     assert [letter["msgId"] for letter in letters() if letter["resentTimestamp"]] == [before[1]["msgId"]]
+    browser.expect(before[0]["failureReason"], before[0]["failureConsumer"])
+    browser.click("", before[0]["msgId"], "input")
+    browser.change("Discard selected", result=["are discarded", before[0]["msgId"]])
     browser.preview("Resend all", {})
-    browser.expect("skip 1 already resent")
-    browser.confirm("are resent", "Already resent")
-    assert all(letter["resentTimestamp"] for letter in letters()[: len(before)])
+    browser.expect("skip 1 already resent and 1 already discarded")
+    browser.confirm("are resent", "Already resent", "Already discarded")
+    assert letters()[0]["discardedTimestamp"]
+    assert all(letter["resentTimestamp"] for letter in letters()[1 : len(before)])
     browser.open(f"/topics/%25DLQ%25shipping/messages/broker-a/0/{before[0]['queueOffset']}")
     assert before[0]["offsetMsgId"] in browser.preview("Resend", {})
 

@@ -22,6 +22,10 @@ def jobs_report_outcomes_and_can_be_stopped(plain, _):
     for outcome in ("resent", "alreadyResent"):
         job = api.await_job(api.call("POST", "/groups/shipping/dead-letters/resend", 202)["job"])
         assert job["state"] == "succeeded" and {one["outcome"] for one in job["outcomes"]} == {outcome}, job
+    job = api.await_job(api.call("POST", "/groups/shipping/dead-letters/discard", 202)["job"])
+    assert (job["state"], job["result"]["discarded"]) == ("succeeded", 0), job
+    row = first_item(api, "/topics", kind="deadLetter", q="shipping")
+    assert row["messages"] > 0 and row["deadLetters"] == api.get("/groups/shipping")["deadLetters"] == 0, row
     api.call("POST", "/topics/ids/messages", body="x", dryRun=True)
     job = api.call("POST", "/replica-groups/a/drain", 202, wait=True)["job"]
     eventually(lambda: api.call("POST", "/topics/ids/messages", 404, body="x"))

@@ -69,7 +69,8 @@ class Fixture:
     def run(self, *args, code=0, input=""):
         proc = self.call(*args, input=input)
         assert proc.returncode == code, f"{args}: {proc.returncode}, not {code}: {proc.stdout}{proc.stderr}"
-        if self.broker and args and args[0] in ("produce", "sendMessage", "resendDeadLetters"):
+        if self.broker and args and args[0] in ("produce", "sendMessage", "resendDeadLetters",
+                                                "discardDeadLetters"):
             self.await_dispatch()
         return proc
 

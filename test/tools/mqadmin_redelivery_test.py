@@ -1,29 +1,61 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/operating/dead-letters.md: lists, exports and resends dead letters, and releases messages.
+"""Follows docs/operating/dead-letters.md: lists, resends and discards dead letters, releases messages.
 
 usage: mqadmin_redelivery_test.py BIN_DIR [CASE...]
 """
 
 import base64
 import json
+import re
 import subprocess
 import sys
+import urllib.request
 import zlib
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from fixture import TIMEOUT, main
+from fixture import TIMEOUT, Fixture, main
 from harness import case, wire
 
 BINARY = bytes(range(256))
+
+
+class FixtureWithMetrics(Fixture):
+    def start(self):
+        self.start_namesrv()
+        log = self.workdir / "broker.log"
+        self.start_broker(",metricsExporterType=PROM,metricsPromExporterPort=0", [f"--log={log}"])
+        self.until(lambda: "/metrics" in log.read_text())
+        self.metrics_url = "http://127.0.0.1" + re.search(r":\d+/metrics", log.read_text())[0]
+
+    def pending_gauge(self, group):
+        """Returns None if the broker has no sample."""
+        with urllib.request.urlopen(self.metrics_url, timeout=TIMEOUT) as response:
+            page = response.read().decode()
+        sample = re.search(rf'(?m)^rocketmq_dlq_pending_messages{{.*consumer_group="{group}".* (\d+)$', page)
+        return int(sample[1]) if sample else None
 
 
 def lines(fixture, *args, code=0):
     return [json.loads(line) for line in fixture.run(*args, "--json", code=code).stdout.splitlines()]
 
 
-def make_dead_letters(fixture, topic, group, count):
+def why(fixture, group):
+    return json.loads(fixture.call("why", group, "--json").stdout)
+
+
+def join_group(fixture, topic, group):
+    """Commits the offsets that a push consumer leaves behind."""
+    retries = f"%RETRY%{group}"
+    fixture.topic(retries, 1)
+    with wire.Connection(fixture.broker) as connection:
+        for name in (topic, retries):
+            commit = {"consumerGroup": group, "topic": name, "queueId": 0, "commitOffset": 0}
+            assert connection.call(15, commit).code == 0
+
+
+def make_dead_letters(fixture, topic, group, count, reason=None):
     """Message N has the id idN and the property n=N. All bodies are binary and compressed."""
     with wire.Connection(fixture.broker) as connection:
         for n in range(count):
@@ -33,7 +65,10 @@ def make_dead_letters(fixture, topic, group, count):
                       "i": properties, "j": 0}
             sent = connection.call(310, header, zlib.compress(BINARY))
             offset = int(sent.ext["msgId"][16:], 16)
-            assert connection.call(36, {"group": group, "offset": offset, "delayLevel": -1}).code == 0
+            back = {"group": group, "offset": offset, "delayLevel": -1}
+            if reason:
+                back |= {"orbitmqFailureReason": f"{reason} {n}", "orbitmqFailureConsumer": "host@7"}
+            assert connection.call(36, back).code == 0
     fixture.until(lambda: len(lines(fixture, "deadLetters", "-g", group)) == count)
 
 
@@ -76,6 +111,61 @@ def dead_letters_are_exported_and_resent_once(fixture):
     with subprocess.Popen(member, stdin=subprocess.PIPE) as consumer:
         fixture.until(lambda: consumed_retries() == [(41, 41)])
         consumer.communicate(b"\n", timeout=TIMEOUT)
+
+
+@case
+def failure_is_shown_as_text_and_not_resent(fixture):
+    make_dead_letters(fixture, fixture.topic("Labels", 1), "labels", 3, "no\nstreet \x1b[2J<b>")
+    shown = "no street \\x1b[2J<b> 2"
+    last = lines(fixture, "deadLetters", "-g", "labels")[-1]
+    assert (last["failureReason"], last["failureConsumer"]) == (shown, "host@7"), last
+    join_group(fixture, "Labels", "labels")
+    for command in (("deadLetters", "-g", "labels"), ("why", "labels"), ("doctor",)):
+        text = fixture.call(*command).stdout
+        assert "<b> 2" in text and "\x1b" not in text, text
+    assert len(lines(fixture, "deadLetters", "-g", "labels", "--sql", "FAILURE_CONSUMER = 'host@7'")) == 3
+
+    fixture.run("discardDeadLetters", "-g", "labels", "-i", "id2")
+    fixture.until(lambda: why(fixture, "labels")["failureReason"].endswith("<b> 1"))
+    fixture.run("resendDeadLetters", "-g", "labels")
+    with wire.Connection(fixture.broker) as connection:
+        copies = wire.parse_records(connection.call(11, wire.pull_header("%RETRY%labels", "reader")).body)[0]
+    assert len(copies) == 2 and "FAILURE_" not in str([copy["properties"] for copy in copies]), copies
+
+
+@case
+def counts_leave_out_resent_and_discarded_dead_letters(fixture):
+    topic = fixture.topic("Parcels", 1)
+    make_dead_letters(fixture, topic, "parcels", 40)
+    join_group(fixture, topic, "parcels")
+
+    def totals(command, *args, code=0):
+        return lines(fixture, f"{command}DeadLetters", "-g", "parcels", *args, code=code)[-1]
+
+    def expect_pending(count):
+        fixture.until(lambda: fixture.pending_gauge("parcels") == count)
+        assert len(lines(fixture, "deadLetters", "-g", "parcels", "--pending")) == count
+        assert why(fixture, "parcels")["deadLetters"] == count
+        assert ("deadLetters -g parcels" in fixture.call("doctor").stdout) == (count > 0)
+
+    assert totals("resend", "-i", "id1")["resent"] == 1
+    preview = totals("discard", "-x", "odd", "--dry-run")
+    assert preview == {"wouldDiscard": 19, "alreadyResent": 1, "alreadyDiscarded": 0}, preview
+    totals("discard", "-i", "missing", code=1)
+    fixture.run("discardDeadLetters", "-g", "parcels", "-i", "", code=2)
+    expect_pending(39)
+    assert totals("discard", "-x", "odd")["discarded"] == 19
+    expect_pending(20)
+    assert totals("discard") == {"discarded": 20, "alreadyResent": 1, "alreadyDiscarded": 19, "failed": 0}
+    expect_pending(0)
+    assert "discarded" in fixture.run("deadLetters", "-g", "parcels", "-i", "id3").stdout
+
+    again = ("--again", "now")
+    assert totals("resend", *again) == {"resent": 1, "alreadyResent": 0, "alreadyDiscarded": 39, "failed": 0}
+    assert totals("resend", "-i", "id3")["resent"] == 0
+    assert totals("resend", "-i", "id3", *again)["resent"] == 1
+    (revived,) = lines(fixture, "deadLetters", "-g", "parcels", "-i", "id3")
+    assert revived["resentTimestamp"] and revived["discardedTimestamp"] is None, revived
 
 
 @case
@@ -142,8 +232,8 @@ def why_counts_a_retry_that_waits_for_a_timer(fixture):
         offset = int(connection.call(*wire.send_request(topic, b"m", {})).ext["msgId"][16:], 16)
         fixture.until(lambda: fixture.run("consume", "-t", topic, "-g", "daily", "-e").stdout)
         assert connection.call(36, {"group": "daily", "offset": offset, "delayLevel": 0}).code == 0
-    fixture.until(lambda: json.loads(fixture.call("why", "daily", "--json").stdout)["scheduledRetries"] == 1)
+    fixture.until(lambda: why(fixture, "daily")["scheduledRetries"] == 1)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(FixtureWithMetrics))

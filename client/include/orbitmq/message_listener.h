@@ -5,7 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <map>
 #include <span>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "orbitmq/function.h"
@@ -55,8 +58,21 @@ struct ConsumeContext {
   // PushConsumerOptions::ordered_pause. Other values are clamped to between 10 ms and 30 s.
   Millis pause{0};
 
+  // Why the messages failed. Their retries and dead letters carry up to 512 bytes of it; see
+  // ReceivedMessage::failure_reason(). If the listener throws, the exception's text replaces it.
+  std::string failure_reason = {};
+
+  // The reasons of individual messages by queue offset, usually filled by SendBack(). They take precedence.
+  std::map<int64_t, std::string> failure_reasons = {};
+
   // Marks `message` as failed, so that it is retried even though the listener returns kSuccess.
   void SendBack(const ReceivedMessage& message) { sent_back.push_back(message.queue_offset()); }
+
+  // Marks `message` as failed, and says why.
+  void SendBack(const ReceivedMessage& message, std::string reason) {
+    SendBack(message);
+    failure_reasons[message.queue_offset()] = std::move(reason);
+  }
 };
 
 // The application callback that processes messages for a PushConsumer.
@@ -66,8 +82,8 @@ struct ConsumeContext {
 // particular order. `messages` is valid only during the call; copy a ReceivedMessage to keep it.
 //
 // Delivery is at least once, so the listener should be idempotent. If it throws, the SDK logs the exception
-// and treats the call as kReconsumeLater. The same happens if it calls pthread_exit(), and the SDK replaces
-// the thread. The listener may be move-only.
+// and treats the call as kReconsumeLater, with the exception's text as the reason. The same happens if it
+// calls pthread_exit(), and the SDK replaces the thread. The listener may be move-only.
 //
 // Threads: the listener runs on the consumer's own threads or on PushConsumerOptions::listener_executor, with
 // up to PushConsumerOptions::consume_threads concurrent calls. It may block and may call any SDK method,

@@ -81,6 +81,13 @@ class ORBITMQ_EXPORT ReceivedMessage final {
   // Returns the number of times that the message has been retried: 0 on the first delivery.
   int32_t reconsume_times() const;
 
+  // For a retry or a dead letter, returns why the last attempt failed: the text of the listener's exception,
+  // or ConsumeContext::failure_reason. Returns an empty string if that is unknown.
+  std::string_view failure_reason() const;
+
+  // Returns the client id of the consumer whose attempt that was, or an empty string if it is unknown.
+  std::string_view failure_consumer() const;
+
   // Returns the time at which the message was sent, by the producer's clock.
   WallTime born_time() const;
 

@@ -129,6 +129,7 @@ class AckGateTest : public ControllerModeTest {
                                                                           Stored("TIMER_DELAY_SEC\001"
                                                                                  "600\002")
                                                                               .recall_handle});
+      case Code::kDiscardDeadLetters:
       case Code::kResendDeadLetters: {
         const int64_t log_offset = DecodeOffsetMessageId(Stored({}).msg_id)->log_offset.value;
         CallOk(proto::MakeRequest(Code::kConsumerSendMsgBack,

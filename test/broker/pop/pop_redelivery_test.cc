@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// An operator resends dead letters and releases in-flight messages.
+// An operator resends and discards dead letters, and releases in-flight messages.
 #include <string>
 #include <utility>
 #include <vector>
@@ -42,10 +42,12 @@ class RedeliveryTest : public PopServiceTest {
     return request;
   }
   // Returns the outcomes, separated by spaces.
-  std::string Resend(const Refs& refs) {
+  std::string Resend(const Refs& refs, int32_t code = RequestCode::kResendDeadLetters) {
+    Command request = ResendRequest(refs);
+    request.code = code;
     proto::ResendResultList list;
     EXPECT_TRUE(Eventually([&] {
-      list = BodyOf<proto::ResendResultList>(CallLeader(ResendRequest(refs)));
+      list = BodyOf<proto::ResendResultList>(CallLeader(request));
       return list.waiting_for.empty();
     }));
     Run(milliseconds(50));
@@ -53,6 +55,19 @@ class RedeliveryTest : public PopServiceTest {
     for (const proto::ResendResult& result : list.results)
       StrAppend(outcomes, outcomes.empty() ? "" : " ", result.outcome);
     return outcomes;
+  }
+  std::string Discard(const Refs& refs) { return Resend(refs, RequestCode::kDiscardDeadLetters); }
+  // Returns the number of pending dead letters, and of those from offset 2 on.
+  std::string PendingCounts() {
+    proto::DeadLetterCountHeader count;
+    EXPECT_TRUE(Eventually([&] {
+      const Command reply = CallLeader(proto::MakeRequest(
+          RequestCode::kCountDeadLetters, proto::DeadLettersRequestHeader{"G", DlqTopic("G"), 2}));
+      EXPECT_EQ(reply.code, ResponseCode::kSuccess);
+      count = proto::DecodeHeader<proto::DeadLetterCountHeader>(reply).value();
+      return count.waiting_for.empty();
+    }));
+    return StrCat(count.pending, " ", count.recent);
   }
   std::string Retries() { return FormatDeliveries(MessagesAt(leader_, RetryTopic("G"))); }
 
@@ -84,6 +99,41 @@ TEST_F(RedeliveryTest, Resend_RepeatedAfterACrash_StoresOneCopy) {
   EXPECT_EQ(Resend(refs), "resent alreadyResent resent");
   EXPECT_EQ(Retries(), "b0 a0 c0");
   EXPECT_EQ(PullAll("T").size(), 3u);
+}
+
+TEST_F(RedeliveryTest, Discard_AfterACrashAndAFailover_IsNeitherCountedNorResent) {
+  StartWith("abcd", Master());
+  StartSlave();
+  RejectAll();
+  const Refs refs = ListDeadLetters();
+  EXPECT_EQ(PendingCounts(), "4 2");
+  EXPECT_EQ(Resend({refs.at(0)}), "resent");
+  EXPECT_EQ(Discard({refs.at(0), refs.at(2)}), "alreadyResent discarded");
+  EXPECT_EQ(PendingCounts(), "2 1");
+  Crash();
+  Start(Master());
+  Run(seconds(15));  // The slave copies the tables.
+  EXPECT_EQ(PendingCounts(), "2 1");
+  SwitchToSlave();
+  leader_ = kSlave;
+  EXPECT_EQ(PendingCounts(), "2 1");
+  EXPECT_EQ(Resend(refs), "alreadyResent resent alreadyDiscarded resent");
+  EXPECT_EQ(Retries(), "a0 b0 d0");
+  EXPECT_EQ(PendingCounts(), "0 0");
+}
+
+TEST_F(RedeliveryTest, Count_DeadLetterTopicIsCreatedAgain_ForgetsItsDiscards) {
+  StartWith("ab");
+  RejectAll();
+  EXPECT_EQ(Discard(ListDeadLetters()), "discarded discarded");
+  EXPECT_EQ(PendingCounts(), "0 0");
+  Command deletion;
+  deletion.code = RequestCode::kDeleteTopicInBroker;
+  deletion.ext.Set("topic", DlqTopic("G"));
+  ASSERT_EQ(CallLeader(deletion).code, ResponseCode::kSuccess);
+  Run(seconds(2));
+  RejectAll();
+  EXPECT_EQ(PendingCounts(), "2 0");
 }
 
 TEST_F(RedeliveryTest, Resend_RepeatedAfterAReadError_StoresOneCopy) {

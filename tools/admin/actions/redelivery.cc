@@ -21,6 +21,10 @@ namespace {
 // The rate limit is enforced in this many steps per second, so that a low rate causes no bursts.
 constexpr int64_t kResendStepsPerSecond = 10;
 
+const char* ResendFeatureName(const ResendOptions& options) {
+  return options.discard ? "discarding dead letters" : "resending dead letters";
+}
+
 // If the group cannot be looked up, the broker still rejects each message.
 Status RejectLiteGroup(Cluster& cluster, const Endpoint& broker, const std::string& group) {
   const auto config = cluster.admin().Call(&net::AdminStub::FindGroup, broker, group);
@@ -36,19 +40,25 @@ Status RejectLiteGroup(Cluster& cluster, const Endpoint& broker, const std::stri
 Status PlanResendOfQueue(Cluster& cluster, DeadLetterQueue queue, ResendPlan& plan) {
   if (!queue.has_master) {
     return {StatusCode::kUnavailable,
-            StrCat(queue.broker_name, " has no master, so its dead letters cannot be resent now")};
+            StrCat(queue.broker_name, " has no master, so its dead letters cannot be ",
+                   plan.options.discard ? "discarded" : "resent", " now")};
   }
   std::optional<int64_t> first;
   int64_t last = 0;
   int64_t selected = 0;
   int64_t to_resend = 0;
+  int64_t discarded = 0;
   bool supported = true;
   const auto scanned = ScanDeadLetters(cluster, queue, plan.options.selection, [&](const auto& page) {
     for (const DeadLetter& message : page) {
       last = message.view.queue_offset.value;
       first = first.value_or(last);
       ++selected;
-      to_resend += NeedsResend(message, plan.options) ? 1 : 0;
+      if (NeedsResend(message, plan.options)) {
+        ++to_resend;
+      } else if (message.discarded_ms > 0) {
+        ++discarded;
+      }
       plan.ids_not_found.erase(message.id);
       plan.ids_not_found.erase(message.offset_id);
       supported = message.resent_ms.has_value();
@@ -57,15 +67,16 @@ Status PlanResendOfQueue(Cluster& cluster, DeadLetterQueue queue, ResendPlan& pl
   });
   if (!scanned.ok()) return scanned.status();
   if (!supported) {
-    return {StatusCode::kNotSupported,
-            StrCat(queue.broker.ToString(), ": resending dead letters needs a current OrbitMQ broker")};
+    return {StatusCode::kNotSupported, StrCat(queue.broker.ToString(), ": ", ResendFeatureName(plan.options),
+                                              " needs a current OrbitMQ broker")};
   }
   if (!first) return {};
   queue.begin = *first;
   queue.end = last + 1;
   plan.queues.push_back(std::move(queue));
   plan.to_resend += to_resend;
-  plan.already_resent += selected - to_resend;
+  plan.already_resent += selected - to_resend - discarded;
+  plan.already_discarded += discarded;
   return {};
 }
 
@@ -91,14 +102,17 @@ class DeadLetterResender final {
       if (NeedsResend(message, options_)) {
         pending.push_back(&message);
       } else {
-        Report(message, {.outcome = std::string(proto::resend_outcome::kAlreadyResent)});
+        Report(message,
+               {.outcome = std::string(message.discarded_ms > 0 ? proto::resend_outcome::kAlreadyDiscarded
+                                                                : proto::resend_outcome::kAlreadyResent)});
       }
     }
     const auto step = static_cast<size_t>(std::clamp<int64_t>(
-        options_.messages_per_second / kResendStepsPerSecond, 1, proto::kDeadLettersPerRequestMax));
+        options_.discard ? INT64_MAX : options_.messages_per_second / kResendStepsPerSecond, 1,
+        proto::kDeadLettersPerRequestMax));
     for (size_t at = 0; at < pending.size(); at += step) {
       const auto batch = std::span(pending).subspan(at, std::min(step, pending.size() - at));
-      WaitForRate(std::ssize(batch));
+      if (!options_.discard) WaitForRate(std::ssize(batch));
       if (cluster_.observer().Interrupted()) return InterruptedError();
       const auto results = Send(broker, batch);
       if (results.status().code() == StatusCode::kCancelled) return results.status();
@@ -112,6 +126,7 @@ class DeadLetterResender final {
 
   static proto::ResendResult ResultOfError(const Status& error) {
     const bool rejected = error.code() == StatusCode::kPermissionDenied ||
+                          error.code() == StatusCode::kNotSupported ||
                           error.wire_code() == proto::ResponseCode::kSubscriptionGroupNotExist;
     return {std::string(error.text()),
             std::string(rejected ? proto::resend_outcome::kFailed : proto::resend_outcome::kUnknown)};
@@ -130,15 +145,17 @@ class DeadLetterResender final {
     const std::string& group = options_.selection.group;
     proto::ResendDeadLettersBody body;
     for (const DeadLetter* message : batch) {
-      body.messages.push_back({.log_offset = message->view.log_offset.value,
-                               .offset = message->view.queue_offset.value,
-                               .resent_time = message->resent_ms.value_or(0)});
+      body.messages.push_back(
+          {.log_offset = message->view.log_offset.value,
+           .offset = message->view.queue_offset.value,
+           .resent_time = std::max(message->resent_ms.value_or(0), message->discarded_ms)});
     }
-    proto::Command request = proto::MakeRequest(proto::RequestCode::kResendDeadLetters,
-                                                proto::DeadLettersRequestHeader{group, DlqTopic(group)});
+    proto::Command request = proto::MakeRequest(
+        options_.discard ? proto::RequestCode::kDiscardDeadLetters : proto::RequestCode::kResendDeadLetters,
+        proto::DeadLettersRequestHeader{group, DlqTopic(group)});
     request.body.emplace_back(proto::EncodeBody(body));
     for (BrokerWait wait(cluster_, broker);;) {
-      const auto reply = CallExtension(cluster_.admin(), broker, request, "resending dead letters");
+      const auto reply = CallExtension(cluster_.admin(), broker, request, ResendFeatureName(options_));
       if (!reply.ok()) return reply.status();
       auto list = proto::DecodeBody<proto::ResendResultList>(reply->JoinedBody().view());
       if (!list.ok()) return list.status();
@@ -150,10 +167,13 @@ class DeadLetterResender final {
   }
 
   void Report(const DeadLetter& message, const proto::ResendResult& result) {
-    if (result.outcome == proto::resend_outcome::kResent) {
+    if (result.outcome == proto::resend_outcome::kResent ||
+        result.outcome == proto::resend_outcome::kDiscarded) {
       ++totals_.resent;
     } else if (result.outcome == proto::resend_outcome::kAlreadyResent) {
       ++totals_.already_resent;
+    } else if (result.outcome == proto::resend_outcome::kAlreadyDiscarded) {
+      ++totals_.already_discarded;
     } else {
       ++totals_.failed;
     }
@@ -170,8 +190,9 @@ class DeadLetterResender final {
 }  // namespace
 
 bool NeedsResend(const DeadLetter& message, const ResendOptions& options) {
-  const int64_t resent_ms = message.resent_ms.value_or(0);
-  return resent_ms == 0 || resent_ms < options.again_before_ms;
+  if (message.pending() || options.discard) return message.pending();
+  if (message.discarded_ms == 0) return *message.resent_ms < options.again_before_ms;
+  return !options.selection.ids.empty() && message.discarded_ms < options.again_before_ms;
 }
 
 Result<ResendPlan> PlanResend(Cluster& cluster, const ResendOptions& options) {
@@ -179,8 +200,9 @@ Result<ResendPlan> PlanResend(Cluster& cluster, const ResendOptions& options) {
   if (!queues.ok()) return queues.status();
   ResendPlan plan{.options = options, .ids_not_found = options.selection.ids};
   for (DeadLetterQueue& queue : *queues) {
-    if (Status plain = RejectLiteGroup(cluster, queue.broker, options.selection.group); !plain.ok())
-      return plain;
+    const Status plain =
+        options.discard ? Status() : RejectLiteGroup(cluster, queue.broker, options.selection.group);
+    if (!plain.ok()) return plain;
     const Status planned = PlanResendOfQueue(cluster, std::move(queue), plan);
     if (planned.code() == StatusCode::kCancelled) return planned;
     if (!planned.ok()) cluster.observer().ReportServerFailure(planned);
@@ -191,8 +213,8 @@ Result<ResendPlan> PlanResend(Cluster& cluster, const ResendOptions& options) {
 ResendTotals ApplyResend(Cluster& cluster, const ResendPlan& plan, const ResendListener& on_result) {
   DeadLetterResender resender(cluster, plan.options, on_result);
   for (const DeadLetterQueue& queue : plan.queues) {
-    const Status status =
-        cluster.Apply("resend dead letters", queue.broker, [&] { return resender.ResendQueue(queue); });
+    const Status status = cluster.Apply(plan.options.discard ? "discard dead letters" : "resend dead letters",
+                                        queue.broker, [&] { return resender.ResendQueue(queue); });
     if (status.code() == StatusCode::kCancelled) {
       ResendTotals totals = resender.totals();
       totals.interrupted = true;
@@ -247,8 +269,13 @@ Json::Members ToJson(const DeadLetter& message, const proto::ResendResult& resul
           {"detail", result.detail}};
 }
 
-Json::Members ToJson(const ResendTotals& totals) {
-  return {{"resent", totals.resent}, {"alreadyResent", totals.already_resent}, {"failed", totals.failed}};
+Json::Members ToJson(const ResendTotals& totals, const ResendOptions& options) {
+  Json::Members members = {{options.discard ? "discarded" : "resent", totals.resent},
+                           {"alreadyResent", totals.already_resent},
+                           {"failed", totals.failed}};
+  if (options.discard || totals.already_discarded > 0)
+    members.emplace_back("alreadyDiscarded", totals.already_discarded);
+  return members;
 }
 
 }  // namespace orbitmq::tools

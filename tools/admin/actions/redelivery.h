@@ -11,8 +11,8 @@
 #include "tools/admin/query/groups/in_flight.h"
 #include "tools/admin/query/messages/dead_letters.h"
 
-// Resends dead letters and releases in-flight messages. If a broker fails, these functions report it to the
-// observer and continue with the other brokers.
+// Resends or discards dead letters, and releases in-flight messages. If a broker fails, these functions
+// report it to the observer and continue with the other brokers.
 namespace orbitmq::tools {
 
 struct ResendOptions {
@@ -20,9 +20,13 @@ struct ResendOptions {
   // Also resends the dead letters that were last resent before this time, in epoch milliseconds.
   int64_t again_before_ms = 0;
   int64_t messages_per_second = 100;  // At least 1.
+  // Discards the pending messages instead, and ignores the two members above. The plan and the totals then
+  // count discards in `to_resend` and `resent`.
+  bool discard = false;
 };
 
-// Whether a selected message is due to be resent, given its history.
+// Whether a selected message is due to be resent or discarded, given its history. A discarded message is
+// resent only if the selection names its id.
 bool NeedsResend(const DeadLetter& message, const ResendOptions& options);
 
 struct ResendPlan {
@@ -32,6 +36,7 @@ struct ResendPlan {
   std::vector<DeadLetterQueue> queues{};
   int64_t to_resend = 0;
   int64_t already_resent = 0;
+  int64_t already_discarded = 0;
   std::set<std::string> ids_not_found{};
 };
 // Changes nothing. Errors: those of FindDeadLetterQueues, and InterruptedError.
@@ -41,9 +46,10 @@ struct ResendTotals {
   int64_t resent = 0;
   int64_t already_resent = 0;
   int64_t failed = 0;  // Includes unknown outcomes.
+  int64_t already_discarded = 0;
   bool interrupted = false;
 };
-Json::Members ToJson(const ResendTotals& totals);
+Json::Members ToJson(const ResendTotals& totals, const ResendOptions& options);
 using ResendListener = std::function<void(const DeadLetter& message, const proto::ResendResult& result)>;
 // Calls `on_result` for each selected message that it reaches. Can be repeated, also concurrently, because
 // the brokers reject a second resend.

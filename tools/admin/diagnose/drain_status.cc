@@ -10,6 +10,7 @@
 #include "common/message/names.h"
 #include "remoting/stubs/lite_admin_stub.h"
 #include "tools/admin/query/cluster/properties_view.h"
+#include "tools/admin/query/messages/dead_letters.h"
 #include "tools/admin/query/messages/pending_timers.h"
 #include "tools/admin/query/topics/topic_view.h"
 
@@ -208,7 +209,13 @@ class DrainInspection final {
       Add({.kind = "discarded transactions", .count = all, .blocks = false});
     } else if (IsDlqTopic(topic)) {
       const std::string group(GroupOfRetryOrDlqTopic(topic));
-      Add({.kind = "dead letters", .topic = topic, .group = group, .count = all, .blocks = false});
+      // These do not block a drain, so it need not fail for lack of the right to count them.
+      const auto count = CountDeadLetters(cluster_, {master_}, {group}).front();
+      Add({.kind = "dead letters",
+           .topic = topic,
+           .group = group,
+           .count = count.ok() ? count->pending : all,
+           .blocks = false});
     } else if (readers.empty()) {
       Add({.kind = IsRetryTopic(topic) ? "retries" : "no group", .topic = topic, .count = all});
     } else {

@@ -146,6 +146,10 @@ Json::Members ToJson(const GroupReport& report) {
                            {"throttledBy", Json::ArrayOf(snapshot.throttled_by)},
                            {"slowestQueue", totals.slowest_queue},
                            {"queues", Json::ArrayOf(snapshot.queues)}};
+  if (!snapshot.last_failure.consumer.empty()) {
+    members.emplace_back("failureReason", snapshot.last_failure.reason);
+    members.emplace_back("failureConsumer", snapshot.last_failure.consumer);
+  }
   if (snapshot.lite) members.emplace_back("lite", Json::Object(ToJson(*snapshot.lite)));
   if (invisible.uncommitted != 0) members.emplace_back("uncommitted", invisible.uncommitted);
   if (invisible.timers_pending != 0) members.emplace_back("timersPending", invisible.timers_pending);

@@ -151,7 +151,9 @@ FindingList FindGroupsWithDeadLetters(Cluster& cluster, const ClusterSnapshot& s
   FindingList findings;
   for (const auto& [name, group] : groups) {
     if (const std::string problem = DeadLetterProblem(group); !problem.empty()) {
-      findings.push_back({Severity::kWarning, StrCat("group ", name), StrCat("dead letters: ", problem),
+      const std::string& reason = group.last_failure.reason;
+      findings.push_back({Severity::kWarning, StrCat("group ", name),
+                          StrCat("dead letters: ", problem, reason.empty() ? "" : ", with: ", reason),
                           StrCat("see which messages fail: mqadmin deadLetters -g ", ShellWord(name))});
     }
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Lists, exports and resends the dead letters of a group.
+// Lists, exports, resends and discards the dead letters of a group.
 #include <algorithm>
 #include <functional>
 
@@ -69,7 +69,7 @@ ApiResult PageOfDeadLetters(ApiCall& call, const std::function<Json(const DeadLe
     const auto scanned =
         ScanDeadLetters(call.cluster(), queue, *selection, [&](const std::vector<DeadLetter>& page) {
           for (const DeadLetter& message : page) {
-            if (only_pending && message.resent_ms.value_or(0) > 0) continue;
+            if (only_pending && !message.pending()) continue;
             if (items.size() >= count_max || bytes >= kPageBytesMax) {
               cursor = StrCat(message.view.queue_offset.value, ":", queue.broker_name);
               return false;
@@ -99,7 +99,10 @@ ApiResult GetDeadLetters(ApiCall& call) {
                          {"keys", text(property::kKeys)},
                          {"reconsumeTimes", message.view.reconsume_times},
                          {"storeTimestamp", ToEpochMillis(message.view.store_time)},
-                         {"resentTimestamp", Json::Time(message.resent_ms.value_or(0))}});
+                         {"resentTimestamp", Json::Time(message.resent_ms.value_or(0))},
+                         {"discardedTimestamp", Json::Time(message.discarded_ms)},
+                         {"failureReason", message.failure.reason},
+                         {"failureConsumer", message.failure.consumer}});
   });
 }
 
@@ -108,54 +111,74 @@ ApiResult ExportDeadLetters(ApiCall& call) {
       call, [](const DeadLetter& message) { return Json::Object(ToJson(message, kPageBytesMax)); });
 }
 
-ApiResult ResendDeadLetters(ApiCall& call) {
+void DescribeDeadLetterChange(ApiCall& call, const ResendPlan& plan) {
   const Parameters& parameters = call.parameters();
-  auto selection = SelectionOf(call);
-  if (!selection.ok()) return selection.status();
-  const bool again = parameters.Bool("again").value_or(false);
-  const auto plan =
-      PlanResend(call.cluster(), {.selection = *std::move(selection),
-                                  .again_before_ms = again ? INT64_MAX : 0,
-                                  .messages_per_second = parameters.Integer("rate").value_or(100)});
-  if (!plan.ok()) return plan.status();
-  const std::vector<std::string> unread = call.report().warnings();
-  for (const std::string& id : plan->ids_not_found)
-    call.report().Warn(StrCat("no selected dead letter has the id ", Printable(id), "; it may have expired"));
-  const std::string group = parameters.Text("group");
-  call.Describe(StrCat(
-      "resend ", Pluralize(plan->to_resend, "dead letter"), " to group ", group, " only",
-      plan->already_resent == 0 ? "" : StrCat(", and skip ", plan->already_resent, " already resent")));
+  const bool discard = plan.options.discard;
+  const std::string& group = plan.options.selection.group;
+  std::vector<std::string> skipped;
+  if (plan.already_resent > 0) skipped.push_back(StrCat(plan.already_resent, " already resent"));
+  if (plan.already_discarded > 0) skipped.push_back(StrCat(plan.already_discarded, " already discarded"));
+  const std::string count = Pluralize(plan.to_resend, "dead letter");
+  call.Describe(StrCat(discard ? StrCat("discard ", count, " of group ", group)
+                               : StrCat("resend ", count, " to group ", group, " only"),
+                       skipped.empty() ? "" : ", and skip ", Join(skipped, " and ")));
   call.AddCommand(
-      "resendDeadLetters",
+      discard ? "discardDeadLetters" : "resendDeadLetters",
       {{"consumerGroup", group},
        {"msgId", parameters.Has("ids") ? std::optional(Join(parameters.TextList("ids"), ",")) : std::nullopt},
        {"topic", call.Given("topic")},
        {"subExpression", call.Given("tag")},
        {"sql", call.Given("sql")},
-       {"rate", call.Given("rate")},
-       {"again", again ? std::optional<std::string>("now") : std::nullopt}});
+       {"rate", discard ? std::nullopt : call.Given("rate")},
+       {"again", plan.options.again_before_ms > 0 ? std::optional<std::string>("now") : std::nullopt}});
+}
+
+ApiResult ChangeDeadLetters(ApiCall& call, ResendOptions options) {
+  auto selection = SelectionOf(call);
+  if (!selection.ok()) return selection.status();
+  options.selection = *std::move(selection);
+  const auto plan = PlanResend(call.cluster(), options);
+  if (!plan.ok()) return plan.status();
+  const std::vector<std::string> unread = call.report().warnings();
+  for (const std::string& id : plan->ids_not_found)
+    call.report().Warn(StrCat("no selected dead letter has the id ", Printable(id), "; it may have expired"));
+  DescribeDeadLetterChange(call, *plan);
   if (call.dry_run()) return Json::Members();
-  call.report().SetTotal(plan->to_resend + plan->already_resent);
+  const int64_t selected = plan->to_resend + plan->already_resent + plan->already_discarded;
+  call.report().SetTotal(selected);
   const ResendTotals totals =
       ApplyResend(call.cluster(), *plan, [&call](const auto& message, const auto& result) {
-        const bool failed = result.outcome != proto::resend_outcome::kResent &&
-                            result.outcome != proto::resend_outcome::kAlreadyResent;
+        const bool failed = result.outcome == proto::resend_outcome::kFailed ||
+                            result.outcome == proto::resend_outcome::kUnknown;
         call.report().AddOutcome(Json::Object(ToJson(message, result)),
                                  failed ? Report::ItemResult::kFailed : Report::ItemResult::kSucceeded);
       });
-  if (totals.interrupted)
+  const char* done = options.discard ? "discarded" : "resent";
+  const char* repeat = options.discard ? "discard again" : "resend again";
+  if (totals.interrupted) {
     return Status(StatusCode::kCancelled,
-                  StrCat("stopped after resending ", totals.resent, "; resend again to continue"));
-  if (totals.resent + totals.already_resent < plan->to_resend + plan->already_resent) {
-    return Status(StatusCode::kUnknown, StrCat("only ", totals.resent, " of ", plan->to_resend,
-                                               " dead letters were resent; fix the cause and resend again"));
+                  StrCat("stopped after ", options.discard ? "discarding " : "resending ", totals.resent,
+                         "; ", repeat, " to continue"));
   }
-  if (!unread.empty())
+  if (totals.resent + totals.already_resent + totals.already_discarded < selected) {
+    return Status(StatusCode::kUnknown, StrCat("only ", totals.resent, " of ", plan->to_resend,
+                                               " dead letters were ", done, "; fix the cause and ", repeat));
+  }
+  if (!unread.empty()) {
     return Status(
         StatusCode::kUnknown,
-        StrCat("resent ", totals.resent, ", but some dead letters could not be read; resend again later"));
-  return ToJson(totals);
+        StrCat(done, " ", totals.resent, ", but some dead letters could not be read; ", repeat, " later"));
+  }
+  return ToJson(totals, options);
 }
+
+ApiResult ResendDeadLetters(ApiCall& call) {
+  const Parameters& parameters = call.parameters();
+  return ChangeDeadLetters(call, {.again_before_ms = parameters.Bool("again").value_or(false) ? INT64_MAX : 0,
+                                  .messages_per_second = parameters.Integer("rate").value_or(100)});
+}
+
+ApiResult DiscardDeadLetters(ApiCall& call) { return ChangeDeadLetters(call, {.discard = true}); }
 
 }  // namespace
 
@@ -176,7 +199,13 @@ std::vector<Route> DeadLetterRoutes() {
             {"ids", Parameter::Type::kTextList},
             IntParameter("rate", 1, 100'000),
             BoolParameter("again")},
-           "Resending dead letters"}};
+           "Resending dead letters"},
+          {"POST",
+           "/groups/{group}/dead-letters/discard",
+           kJob,
+           DiscardDeadLetters,
+           {topic, tag, sql, {"ids", Parameter::Type::kTextList}},
+           "Discarding dead letters"}};
 }
 
 }  // namespace orbitmq::tools::console

@@ -38,6 +38,7 @@ RequestsByAction RequestsOfActions(const std::string& topic, const std::string& 
       {"resetOffsets", {view_group, {Code::kInvokeBrokerToResetOffset, group, topic}}},
       {"release", {{Code::kReleaseInFlightMessages, group, topic}}},
       {"readDeadLetters", {{Code::kGetDeadLetterStates, group, DlqTopic(group)}}},
+      {"discardDeadLetters", {{Code::kDiscardDeadLetters, group, DlqTopic(group)}}},
       {"resendDeadLetters", {{Code::kResendDeadLetters, group, DlqTopic(group)}}},
   };
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lists, shows and changes topics.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <set>
 
@@ -14,6 +15,7 @@
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/cluster/stats_history.h"
 #include "tools/admin/query/groups/lite_view.h"
+#include "tools/admin/query/messages/dead_letters.h"
 #include "tools/admin/query/security/quota_queries.h"
 #include "tools/admin/query/topics/inventory.h"
 #include "tools/admin/query/topics/topic_retention.h"
@@ -34,17 +36,44 @@ std::shared_ptr<const LagsByTopic> CachedLags(ApiCall& call) {
   });
 }
 
+// Has no entry for other topics than dead-letter topics, or for one whose count is unknown.
+std::map<std::string, int64_t> PendingByDeadLetterTopic(ApiCall& call,
+                                                        const std::vector<std::string>& topics) {
+  std::vector<std::string> groups;
+  for (const std::string& topic : topics) {
+    if (IsDlqTopic(topic)) groups.emplace_back(GroupOfRetryOrDlqTopic(topic));
+  }
+  std::map<std::string, int64_t> pending;
+  if (groups.empty()) return pending;
+  const auto view = call.cluster().View();
+  if (!view.ok()) {
+    call.report().ReportServerFailure(view.status());
+    return pending;
+  }
+  const auto counts = CountDeadLetters(call.cluster(), OneReplicaOfEachGroup(*view), groups);
+  for (size_t i = 0; i < groups.size(); ++i) {
+    if (counts[i].ok()) {
+      pending[DlqTopic(groups[i])] = counts[i]->pending;
+    } else {
+      call.report().Warn(counts[i].status().Annotate("pending dead letters are unknown").text());
+    }
+  }
+  return pending;
+}
+
 std::vector<Row> TopicRows(ApiCall& call, const std::vector<std::string>& names) {
   const bool brief = NamesOnly(call.parameters()) || names.empty();
   const auto lags = brief ? std::make_shared<const LagsByTopic>() : CachedLags(call);
   const auto totals =
       brief ? std::vector<std::optional<TopicTotals>>(names.size()) : SumUpTopics(call.cluster(), names);
+  const auto pending = PendingByDeadLetterTopic(call, brief ? std::vector<std::string>() : names);
   std::vector<Row> rows;
   for (size_t i = 0; i < names.size(); ++i) {
     const std::optional<TopicTotals>& sum = totals[i];
     rows.push_back({{"name", names[i]},
                     {"queues", sum ? sum->queues : Json()},
                     {"messages", sum ? sum->messages : Json()},
+                    {"deadLetters", pending.contains(names[i]) ? pending.at(names[i]) : Json()},
                     {"storedBytes", sum ? Json(sum->stored_bytes) : Json()},
                     {"lag", lags->contains(names[i]) ? lags->at(names[i]) : Json()},
                     {"inPerSecond", sum ? sum->in_per_second : Json()},
@@ -279,7 +308,7 @@ std::vector<Route> TopicRoutes() {
   using enum Route::Kind;
   const Parameter cluster = TextParameter("cluster");
   return {{"GET", "/topics", kQuery, GetTopics,
-           ListParameters("name|queues|messages|storedBytes|lag|inPerSecond|lastWriteMs",
+           ListParameters("name|queues|messages|deadLetters|storedBytes|lag|inPerSecond|lastWriteMs",
                           {ChoiceParameter("kind", "application|retry|deadLetter|system|all"),
                            BoolParameter("namesOnly")})},
           {"GET", "/topics/{topic}", kQuery, GetTopic},

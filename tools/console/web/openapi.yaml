@@ -139,8 +139,8 @@ paths:
                   actions:
                     type: array
                     items: {type: string, enum: [browse, changeBroker, changeGroup, changeQuota, changeTopic,
-                        deleteGroup, deleteTopic, endTransaction, manageUsers, purgeTopic, recall, release,
-                        readDeadLetters, resendDeadLetters, resetOffsets, send, viewCluster]}
+                        deleteGroup, deleteTopic, discardDeadLetters, endTransaction, manageUsers, purgeTopic,
+                        recall, release, readDeadLetters, resendDeadLetters, resetOffsets, send, viewCluster]}
                   warnings: {type: array, items: {type: string}}
         default: {$ref: '#/components/responses/Error'}
   /history:
@@ -300,8 +300,8 @@ paths:
       summary: List the topics
       parameters:
       - {$ref: '#/components/parameters/q'}
-      - {name: sort, in: query, schema: {type: string, enum: [name, queues, messages, storedBytes, lag,
-            inPerSecond, lastWriteMs]}}
+      - {name: sort, in: query, schema: {type: string, enum: [name, queues, messages, deadLetters,
+            storedBytes, lag, inPerSecond, lastWriteMs]}}
       - {$ref: '#/components/parameters/order'}
       - {$ref: '#/components/parameters/cursor'}
       - {$ref: '#/components/parameters/offset'}
@@ -759,7 +759,9 @@ paths:
                   inFlight: {type: integer}
                   retries: {type: integer, description: Retries that are due. They are part of the lag.}
                   scheduledRetries: {type: integer, description: Retries that are not due yet.}
-                  deadLetters: {type: [integer, 'null']}
+                  deadLetters: {type: [integer, 'null'], description: Neither resent nor discarded.}
+                  failureReason: {type: string, description: Of the latest of those dead letters.}
+                  failureConsumer: {type: string, description: The client id that reported that failure.}
                   deletedUnread: {type: integer}
                   okPerSecond: {type: number}
                   failedPerSecond: {type: number}
@@ -967,8 +969,8 @@ paths:
       - {name: tag, in: query, schema: {type: string}, description: 'A tag expression, such as a ||
           b.'}
       - {name: sql, in: query, schema: {type: string}, description: An SQL92 filter. It excludes tag.}
-      - {name: pending, in: query, schema: {type: boolean}, description: Only those that have not
-          been resent.}
+      - {name: pending, in: query, schema: {type: boolean}, description: Only those that have
+          been neither resent nor discarded.}
       - {name: cursor, in: query, schema: {type: string}, description: 'From the previous response,
           with the same other parameters.'}
       - {$ref: '#/components/parameters/limit'}
@@ -1036,7 +1038,34 @@ paths:
                 ids: {type: array, items: {type: string}, description: Message ids or offset ids.}
                 rate: {type: integer, minimum: 1, maximum: 100000, description: 'Messages per second,
                     by default 100.'}
-                again: {type: boolean, description: Also those that have been resent.}
+                again: {type: boolean, description: 'Also those that have been resent, and with ids,
+                    discarded ones.'}
+                dryRun: {type: boolean, description: Only preview the change.}
+      responses:
+        '200':
+          description: The preview
+          content: {application/json: {schema: {$ref: '#/components/schemas/Change'}}}
+        '202':
+          description: The job has started
+          content: {application/json: {schema: {$ref: '#/components/schemas/StartedJob'}}}
+        default: {$ref: '#/components/responses/Error'}
+  /groups/{group}/dead-letters/discard:
+    parameters:
+    - {name: group, in: path, required: true, schema: {type: string}}
+    post:
+      tags: [Dead letters]
+      summary: Mark pending dead letters as discarded
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                topic: {type: string}
+                tag: {type: string, description: 'A tag expression, such as a || b.'}
+                sql: {type: string, description: An SQL92 filter. It excludes tag.}
+                ids: {type: array, items: {type: string}, description: Message ids or offset ids.}
                 dryRun: {type: boolean, description: Only preview the change.}
       responses:
         '200':
@@ -1701,6 +1730,7 @@ components:
       oneOf:
       - {type: 'null'}
       - {$ref: '#/components/schemas/ResendResult'}
+      - {$ref: '#/components/schemas/DiscardResult'}
       - {$ref: '#/components/schemas/DrainResult'}
       - {$ref: '#/components/schemas/Error'}
     StartedJob:
@@ -1846,11 +1876,13 @@ components:
     TopicRow:
       type: object
       additionalProperties: false
-      required: [name, queues, messages, storedBytes, lag, inPerSecond, lastWriteMs]
+      required: [name, queues, messages, deadLetters, storedBytes, lag, inPerSecond, lastWriteMs]
       properties:
         name: {type: string}
         queues: {type: [integer, 'null']}
         messages: {type: [integer, 'null']}
+        deadLetters: {type: [integer, 'null'], description: 'In a dead-letter topic, the messages that were
+            neither resent nor discarded.'}
         storedBytes: {type: [integer, 'null'], description: An estimate for one copy.}
         lag: {type: [integer, 'null'], description: The largest of any group. Null without a group.}
         inPerSecond: {type: [number, 'null']}
@@ -2067,7 +2099,7 @@ components:
       type: object
       additionalProperties: false
       required: [msgId, offsetMsgId, topic, brokerName, queueOffset, tag, keys, reconsumeTimes,
-        storeTimestamp, resentTimestamp]
+        storeTimestamp, resentTimestamp, discardedTimestamp, failureReason, failureConsumer]
       properties:
         msgId: {type: string}
         offsetMsgId: {type: string}
@@ -2079,11 +2111,15 @@ components:
         reconsumeTimes: {type: integer}
         storeTimestamp: {type: integer}
         resentTimestamp: {type: [integer, 'null']}
+        discardedTimestamp: {type: [integer, 'null']}
+        failureReason: {type: string, description: Empty if unknown.}
+        failureConsumer: {type: string, description: A client id. Empty if unknown.}
     ExportedDeadLetter:
       type: object
       additionalProperties: false
       required: [msgId, offsetMsgId, topic, brokerName, queueOffset, bornTimestamp, bornHost, storeTimestamp,
-        resentTimestamp, reconsumeTimes, flag, sysFlag, properties]
+        resentTimestamp, discardedTimestamp, reconsumeTimes, failureReason, failureConsumer, flag, sysFlag,
+        properties]
       properties:
         msgId: {type: string}
         offsetMsgId: {type: string}
@@ -2094,6 +2130,9 @@ components:
         bornHost: {type: string}
         storeTimestamp: {type: integer}
         resentTimestamp: {type: [integer, 'null']}
+        discardedTimestamp: {type: [integer, 'null']}
+        failureReason: {type: string, description: Empty if unknown.}
+        failureConsumer: {type: string, description: A client id. Empty if unknown.}
         reconsumeTimes: {type: integer}
         flag: {type: integer}
         sysFlag: {type: integer}
@@ -2110,7 +2149,7 @@ components:
         msgId: {type: string}
         brokerName: {type: string}
         queueOffset: {type: integer}
-        outcome: {type: string, enum: [resent, alreadyResent, failed, unknown]}
+        outcome: {type: string, enum: [resent, alreadyResent, discarded, alreadyDiscarded, failed, unknown]}
         detail: {type: string}
     ResendResult:
       type: object
@@ -2125,6 +2164,22 @@ components:
         resent: {type: integer}
         alreadyResent: {type: integer}
         failed: {type: integer}
+        alreadyDiscarded: {type: integer}
+    DiscardResult:
+      type: object
+      additionalProperties: false
+      required: [dryRun, description, command, steps, warnings, discarded, alreadyResent,
+        alreadyDiscarded, failed]
+      properties:
+        dryRun: {type: boolean}
+        description: {type: string, description: Completes the sentence "This will ...".}
+        command: {type: string, description: 'The equivalent mqadmin command, for Bash.'}
+        steps: {type: array, items: {type: string}}
+        warnings: {type: array, items: {type: string}}
+        discarded: {type: integer}
+        alreadyResent: {type: integer}
+        failed: {type: integer}
+        alreadyDiscarded: {type: integer}
     DrainItem:
       type: object
       additionalProperties: false

@@ -18,11 +18,12 @@
 namespace orbitmq::tools {
 namespace {
 
-constexpr char kDeadLetterFormat[] = "%-32s %-23s %-23s %-16s %-20s %-12s %s%n";
-constexpr TableFormat kDeadLetterTable = {"deadLetters", kDeadLetterFormat, kDeadLetterFormat,
-                                          "#Message Id|#Dead Since|#Resent|#Broker|#Topic|#Tag|#Keys",
-                                          "MESSAGE ID|DEAD SINCE|RESENT|BROKER|TOPIC|TAG|KEYS"};
-constexpr char kResendFormat[] = "%-32s %-16s %-8s %-14s %s%n";
+constexpr char kDeadLetterFormat[] = "%-32s %-23s %-23s %-16s %-20s %-12s %-16s %-24s %s%n";
+constexpr TableFormat kDeadLetterTable = {
+    "deadLetters", kDeadLetterFormat, kDeadLetterFormat,
+    "#Message Id|#Dead Since|#Resent|#Broker|#Topic|#Tag|#Keys|#Consumer|#Reason",
+    "MESSAGE ID|DEAD SINCE|RESENT|BROKER|TOPIC|TAG|KEYS|CONSUMER|REASON"};
+constexpr char kResendFormat[] = "%-32s %-16s %-8s %-16s %s%n";
 constexpr TableFormat kResendTable = {"results", kResendFormat, kResendFormat,
                                       "#Message Id|#Broker|#Offset|#Outcome|#Detail"};
 constexpr char kHeldFormat[] = "%-16s %-24s %-6s %-8s %-23s %-23s %-21s %-28s %-32s %s%n";
@@ -72,12 +73,17 @@ void PrintDeadLetter(Output& out, const DeadLetter& message) {
   const std::string_view properties = message.view.properties;
   const int64_t resent_ms = message.resent_ms.value_or(0);
   const auto lite_topic = FindProperty(properties, kLiteTopicProperty);
+  const auto or_dash = [](std::string_view text) { return text.empty() ? "-" : text; };
   out.Row(kDeadLetterTable,
           {message.id, Cell::Time(ToEpochMillis(message.view.store_time)),
-           resent_ms > 0 ? Cell::Time(resent_ms) : Cell(message.resent_ms ? "no" : "-"), message.broker_name,
-           lite_topic ? StrCat(message.topic, "/", *lite_topic) : message.topic,
+           resent_ms > 0 ? Cell::Time(resent_ms)
+                         : Cell(message.discarded_ms > 0 ? "discarded"
+                                : message.resent_ms      ? "no"
+                                                         : "-"),
+           message.broker_name, lite_topic ? StrCat(message.topic, "/", *lite_topic) : message.topic,
            FindProperty(properties, property::kTags).value_or("-"),
-           FindProperty(properties, property::kKeys).value_or("-")});
+           FindProperty(properties, property::kKeys).value_or("-"), or_dash(message.failure.consumer),
+           or_dash(message.failure.reason)});
 }
 
 // Prints up to `count_max` of the selected dead letters for which `wanted` returns true.
@@ -115,7 +121,7 @@ Status RunDeadLetters(Session& session) {
   if (queues->empty()) session.Warn(StrCat("group ", selection->group, " has no dead letters"));
   const bool only_pending = session.args().Has("pending");
   return PrintDeadLetters(session, *queues, *selection, count_max, [only_pending](const DeadLetter& message) {
-    return !only_pending || message.resent_ms.value_or(0) == 0;
+    return !only_pending || message.pending();
   });
 }
 
@@ -129,22 +135,34 @@ void PrintResendResult(Session& session, const DeadLetter& message, const proto:
   }
 }
 
+std::string SkippedDeadLettersText(int64_t already_resent, int64_t already_discarded) {
+  return StrCat("; already resent ", already_resent,
+                already_discarded > 0 ? StrCat("; already discarded ", already_discarded) : "");
+}
+
 Status PreviewResend(Session& session, const ResendPlan& plan) {
   const Status printed =
       PrintDeadLetters(session, plan.queues, plan.options.selection, INT64_MAX,
                        [&plan](const DeadLetter& message) { return NeedsResend(message, plan.options); });
   if (!printed.ok()) return printed;
-  session.out().Line(StrCat("would resend ", plan.to_resend, "; already resent ", plan.already_resent));
-  session.out().JsonLine(
-      Json::Object({{"wouldResend", plan.to_resend}, {"alreadyResent", plan.already_resent}}));
+  const bool discard = plan.options.discard;
+  session.out().Line(StrCat(discard ? "would discard " : "would resend ", plan.to_resend,
+                            SkippedDeadLettersText(plan.already_resent, plan.already_discarded)));
+  Json::Members totals = {{discard ? "wouldDiscard" : "wouldResend", plan.to_resend},
+                          {"alreadyResent", plan.already_resent}};
+  if (discard || plan.already_discarded > 0) totals.emplace_back("alreadyDiscarded", plan.already_discarded);
+  session.out().JsonLine(Json::Object(totals));
   return {};
 }
 
 Status ConfirmAndResend(Session& session, const ResendPlan& plan) {
   Output& out = session.out();
+  const bool discard = plan.options.discard;
+  const char* done = discard ? "discarded" : "resent";
   if (plan.to_resend > 0) {
-    const Status confirmed = session.Confirm(
-        StrCat("resend ", plan.to_resend, " dead letter(s) to group ", plan.options.selection.group));
+    const Status confirmed =
+        session.Confirm(StrCat(discard ? "discard " : "resend ", plan.to_resend, " dead letter(s) ",
+                               discard ? "of" : "to", " group ", plan.options.selection.group));
     if (!confirmed.ok()) return confirmed;
   }
   if (!out.json()) out.TableHeader(kResendTable);
@@ -153,13 +171,34 @@ Status ConfirmAndResend(Session& session, const ResendPlan& plan) {
         PrintResendResult(session, message, result);
       });
   session.ClearProgress();
-  out.Line(StrCat("resent ", totals.resent, "; already resent ", totals.already_resent, "; failed ",
+  out.Line(StrCat(done, " ", totals.resent,
+                  SkippedDeadLettersText(totals.already_resent, totals.already_discarded), "; failed ",
                   totals.failed));
-  out.JsonLine(Json::Object(ToJson(totals)));
+  out.JsonLine(Json::Object(ToJson(totals, plan.options)));
   if (totals.interrupted) return InterruptedError();
   if (totals.failed == 0 || !session.server_failure().ok()) return {};
   return {StatusCode::kFailedPrecondition,
-          "some dead letters were not resent; fix the cause and run the command again"};
+          StrCat("some dead letters were not ", done, "; fix the cause and run the command again")};
+}
+
+Status ResendOrDiscard(Session& session, const ResendOptions& options) {
+  const auto plan = PlanResend(session.cluster(), options);
+  session.ClearProgress();
+  if (!plan.ok()) return plan.status();
+  if (plan->queues.empty() && session.server_failure().ok())
+    session.Warn(StrCat("no dead letter of group ", options.selection.group, " matches"));
+  const Status done = session.dry_run() ? PreviewResend(session, *plan) : ConfirmAndResend(session, *plan);
+  if (!done.ok() || plan->ids_not_found.empty() || !session.server_failure().ok()) return done;
+  const std::vector<std::string> missing(plan->ids_not_found.begin(), plan->ids_not_found.end());
+  return {StatusCode::kNotFound,
+          StrCat("no selected dead letter has the id ", Join(missing, ", "), "; it may have expired")};
+}
+
+Status RunDiscardDeadLetters(Session& session) {
+  session.out().BeginStreaming();
+  auto selection = ParseDeadLetterSelection(session);
+  if (!selection.ok()) return selection.status();
+  return ResendOrDiscard(session, {.selection = *std::move(selection), .discard = true});
 }
 
 Status RunResendDeadLetters(Session& session) {
@@ -175,16 +214,7 @@ Status RunResendDeadLetters(Session& session) {
                               .again_before_ms = *again_before_ms,
                               .messages_per_second = session.args().Number("rate", 100)};
   if (options.messages_per_second < 1) return UsageError("--rate must be at least 1");
-  const auto plan = PlanResend(session.cluster(), options);
-  session.ClearProgress();
-  if (!plan.ok()) return plan.status();
-  if (plan->queues.empty() && session.server_failure().ok())
-    session.Warn(StrCat("no dead letter of group ", options.selection.group, " matches"));
-  const Status done = session.dry_run() ? PreviewResend(session, *plan) : ConfirmAndResend(session, *plan);
-  if (!done.ok() || plan->ids_not_found.empty() || !session.server_failure().ok()) return done;
-  const std::vector<std::string> missing(plan->ids_not_found.begin(), plan->ids_not_found.end());
-  return {StatusCode::kNotFound,
-          StrCat("no selected dead letter has the id ", Join(missing, ", "), "; it may have expired")};
+  return ResendOrDiscard(session, options);
 }
 
 // Prints the selected messages and returns them.
@@ -280,8 +310,11 @@ constexpr CliOption kDeadLettersOptions[] = {
     kDeadBefore,
     kWithTags,
     kMatchingSql,
-    {"p", "pending", ValueKind::kFlag, Need::kOptional, "only messages that have not been resent"},
+    {"p", "pending", ValueKind::kFlag, Need::kOptional,
+     "only messages that have been neither resent nor discarded"},
     {"c", "count", ValueKind::kLong, Need::kOptional, "stop after this many messages (default: unlimited)"}};
+constexpr CliOption kDiscardDeadLettersOptions[] = {kOfGroup,    kOfTopic,  kWithIds,    kDeadSince,
+                                                    kDeadBefore, kWithTags, kMatchingSql};
 constexpr CliOption kResendDeadLettersOptions[] = {
     kOfGroup,
     kOfTopic,
@@ -292,7 +325,8 @@ constexpr CliOption kResendDeadLettersOptions[] = {
     kMatchingSql,
     {"r", "rate", ValueKind::kInt, Need::kOptional, "maximum messages per second (default: 100)"},
     {"", "again", ValueKind::kText, Need::kOptional,
-     "also resend messages that were last resent before this time, or 'now' for all"}};
+     "also resend messages that were last resent before this time, or 'now' for all; with --msgId, "
+     "discarded ones too"}};
 constexpr CliOption kInFlightOptions[] = {
     kOfGroup,
     kOfTopic,
@@ -313,6 +347,9 @@ constexpr CommandSpec kRedeliveryCommands[] = {
     {"resendDeadLetters", "Messages", "Redeliver dead letters to their group, each only once",
      kResendDeadLettersOptions, "mqadmin resendDeadLetters -g billing -x paid --rate 50",
      ServerRequirement::kNameServer, RunResendDeadLetters},
+    {"discardDeadLetters", "Messages", "Mark dead letters as discarded, so that counts and resends skip them",
+     kDiscardDeadLettersOptions, "mqadmin discardDeadLetters -g billing -x test",
+     ServerRequirement::kNameServer, RunDiscardDeadLetters},
     {"inFlight", "Messages", "List a pop group's oldest in-flight messages and their holders",
      kInFlightOptions, "mqadmin inFlight -g billing", ServerRequirement::kNameServer, RunInFlight},
     {"releaseInFlight", "Messages", "Make a pop group's in-flight messages available again now",

@@ -40,6 +40,9 @@ void PrintMetrics(Output& out, const GroupSnapshot& snapshot) {
   fact("retries:", totals.retries);
   fact("scheduled retries:", snapshot.scheduled_retries);
   fact("dead letters:", Cell::OrUnknown(snapshot.dead_letters));
+  if (const ConsumeFailure& failure = snapshot.last_failure; !failure.consumer.empty())
+    fact("latest failure:",
+         StrCat(failure.reason.empty() ? "no reason given" : failure.reason, " (", failure.consumer, ")"));
   fact("deleted unread:", snapshot.deleted_unread);
   fact("consumed/s:", JavaFixed(snapshot.ok_tps, 2));
   fact("failed/s:", JavaFixed(snapshot.failed_tps, 2));

@@ -19,11 +19,12 @@ inline constexpr int32_t kDeadLettersPerRequestMax = 32;
 // The most in-flight messages in one list or one release request.
 inline constexpr int32_t kInFlightPerRequestMax = 1000;
 
-// GET_DEAD_LETTER_STATES (900224) and RESEND_DEAD_LETTERS (900223).
+// GET_DEAD_LETTER_STATES (900224), RESEND_DEAD_LETTERS (900223), DISCARD_DEAD_LETTERS (900260) and
+// COUNT_DEAD_LETTERS (900261).
 struct DeadLettersRequestHeader {
   std::string consumer_group{};
   std::string topic{};  // Must be the group's dead-letter topic. Access control reads it.
-  int64_t offset = 0;   // GET_DEAD_LETTER_STATES only: the queue offset at which the page starts.
+  int64_t offset = 0;   // The queue offset at which a page or the recent dead letters start.
   ORBITMQ_FIELDS(DeadLettersRequestHeader, ORBITMQ_REQUIRED(consumer_group), ORBITMQ_REQUIRED(topic),
                  ORBITMQ_OPTIONAL(offset))
 };
@@ -36,14 +37,31 @@ struct DeadLetterPageHeader {
   // If not empty, the response has no other content and the caller must repeat the request. The text says
   // what the broker is waiting for, and changes as the broker makes progress.
   std::string waiting_for{};
+  std::string discarded_times{};  // Like `resent_times`. Only the later of a record's two times is reported.
   ORBITMQ_FIELDS(DeadLetterPageHeader, ORBITMQ_OPTIONAL(max_offset), ORBITMQ_OPTIONAL(next_offset),
-                 ORBITMQ_OPTIONAL(resent_times), ORBITMQ_OPTIONAL(waiting_for))
+                 ORBITMQ_OPTIONAL(resent_times), ORBITMQ_OPTIONAL(waiting_for),
+                 ORBITMQ_OPTIONAL(discarded_times))
+};
+
+// The response to COUNT_DEAD_LETTERS. A dead letter is pending until it is resent or discarded.
+struct DeadLetterCountHeader {
+  int64_t pending = 0;
+  int64_t recent = 0;  // Those of them from the request's offset on.
+  // These three describe the latest pending dead letter, as far as it can be read.
+  int64_t latest_time = 0;
+  std::string latest_reason{};
+  std::string latest_consumer{};
+  std::string waiting_for{};  // See DeadLetterPageHeader.
+  ORBITMQ_FIELDS(DeadLetterCountHeader, ORBITMQ_OPTIONAL(pending), ORBITMQ_OPTIONAL(recent),
+                 ORBITMQ_OPTIONAL(latest_time), ORBITMQ_OPTIONAL(latest_reason),
+                 ORBITMQ_OPTIONAL(latest_consumer), ORBITMQ_OPTIONAL(waiting_for))
 };
 
 struct DeadLetterRef {
   int64_t log_offset = 0;
   int64_t offset = 0;
-  // The broker resends the dead letter unless it was resent after this time. With 0, it is resent only once.
+  // The broker resends the dead letter unless it was resent or discarded after this time. With 0, it is
+  // resent only once. A discard ignores this, and applies only to a pending dead letter.
   int64_t resent_time = 0;
   ORBITMQ_FIELDS(DeadLetterRef, ORBITMQ_REQUIRED(log_offset), ORBITMQ_REQUIRED(offset),
                  ORBITMQ_OPTIONAL(resent_time))
@@ -56,6 +74,8 @@ struct ResendDeadLettersBody {
 namespace resend_outcome {
 inline constexpr std::string_view kResent = "resent";
 inline constexpr std::string_view kAlreadyResent = "alreadyResent";
+inline constexpr std::string_view kDiscarded = "discarded";
+inline constexpr std::string_view kAlreadyDiscarded = "alreadyDiscarded";
 inline constexpr std::string_view kFailed = "failed";    // No copy was stored.
 inline constexpr std::string_view kUnknown = "unknown";  // A copy may have been stored.
 }  // namespace resend_outcome

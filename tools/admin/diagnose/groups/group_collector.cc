@@ -13,6 +13,7 @@
 #include "remoting/stubs/console_stub.h"
 #include "tools/admin/diagnose/groups/member_reports.h"
 #include "tools/admin/query/groups/group_view.h"
+#include "tools/admin/query/messages/dead_letters.h"
 #include "tools/admin/query/messages/message_view.h"
 #include "tools/admin/query/messages/pending_timers.h"
 #include "tools/admin/query/topics/topic_view.h"
@@ -362,45 +363,24 @@ void ReportGap(Cluster& cluster, std::string_view what, const Endpoint& broker, 
 }
 
 void AddDeadLetters(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots) {
-  std::vector<std::pair<Endpoint, std::string>> requests;
-  for (const Endpoint& broker : WithoutUnreachable(cluster, OneReplicaOfEachGroup(view))) {
-    for (const auto& [group, snapshot] : snapshots) requests.emplace_back(broker, DlqTopic(group));
-  }
-  const auto snapshot_of = [&snapshots](const std::string& topic) -> GroupSnapshot& {
-    return *snapshots.at(std::string(GroupOfRetryOrDlqTopic(topic)));
-  };
+  std::vector<std::string> groups;
+  for (const auto& [group, snapshot] : snapshots) groups.push_back(group);
+  // The clocks need to agree only within minutes.
   const int64_t now_ms = cluster.env().clock().WallMillis();
-  std::vector<std::pair<Endpoint, proto::SearchOffsetRequestHeader>> searches;
-  std::vector<int64_t> ends;
-  const auto stats = cluster.admin().CallEach(&net::AdminStub::GetTopicStats, requests);
-  for (size_t i = 0; i < requests.size(); ++i) {
-    const auto& [broker, topic] = requests[i];
-    if (stats[i].status().wire_code() == proto::ResponseCode::kTopicNotExist) continue;
-    if (!stats[i].ok()) {
-      ReportGap(cluster, "dead letters", broker, stats[i].status());
-      snapshot_of(topic).dead_letters.reset();
+  const auto counts = CountDeadLetters(cluster, WithoutUnreachable(cluster, OneReplicaOfEachGroup(view)),
+                                       groups, now_ms - kRecentDeadLettersMs);
+  for (size_t i = 0; i < groups.size(); ++i) {
+    GroupSnapshot& snapshot = *snapshots.at(groups[i]);
+    if (!counts[i].ok()) {
+      cluster.observer().ReportIncomplete(StrCat("dead letters are unknown: ", counts[i].status().text()));
+      snapshot.dead_letters.reset();
       continue;
     }
-    GroupSnapshot& snapshot = snapshot_of(topic);
-    for (const auto& [queue, range] : stats[i]->offset_table) {
-      if (snapshot.dead_letters) *snapshot.dead_letters += range.max_offset - range.min_offset;
-      // The clocks need to agree only within minutes.
-      const int64_t age_ms = std::max<int64_t>(now_ms - range.last_update_timestamp, 0);
-      if (range.max_offset <= range.min_offset || age_ms > kRecentDeadLettersMs) continue;
-      snapshot.dead_letter_age_ms = std::min(snapshot.dead_letter_age_ms, age_ms);
-      searches.push_back(
-          {broker, {.topic = topic, .queue_id = queue.queue_id, .timestamp = now_ms - kRecentDeadLettersMs}});
-      ends.push_back(range.max_offset);
-    }
-  }
-  const auto starts = cluster.admin().CallEach(&net::BrokerStub::SearchOffset, searches);
-  for (size_t i = 0; i < searches.size(); ++i) {
-    const auto& [broker, search] = searches[i];
-    if (starts[i].ok()) {
-      snapshot_of(search.topic).recent_dead_letters += std::max<int64_t>(ends[i] - *starts[i], 0);
-    } else {
-      ReportGap(cluster, "recent dead letters", broker, starts[i].status());
-    }
+    snapshot.dead_letters = counts[i]->pending;
+    snapshot.recent_dead_letters = counts[i]->recent;
+    snapshot.last_failure = counts[i]->latest_failure;
+    if (counts[i]->recent > 0)
+      snapshot.dead_letter_age_ms = std::max<int64_t>(now_ms - counts[i]->latest_ms, 0);
   }
 }
 

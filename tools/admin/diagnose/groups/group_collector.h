@@ -32,8 +32,8 @@ void AddRetries(Cluster& cluster, const std::string& group, GroupSnapshot& snaps
 
 using SnapshotsByGroup = std::map<std::string, GroupSnapshot*>;
 
-// Fills in `dead_letters`, `recent_dead_letters` and `dead_letter_age_ms`, and tells the observer what it
-// could not find out.
+// Fills in `dead_letters`, `recent_dead_letters`, `dead_letter_age_ms` and `last_failure`, and tells the
+// observer what it could not find out.
 void AddDeadLetters(Cluster& cluster, const proto::ClusterInfo& view, const SnapshotsByGroup& snapshots);
 
 // Tells the observer that `what`, such as "pending timers", are unknown because of `error`. A broker that

@@ -226,10 +226,9 @@ GroupDiagnosis DiagnoseLag(const GroupSnapshot& snapshot) {
 // Problems that cause no lag.
 std::optional<GroupDiagnosis> DiagnoseSideEffects(const GroupSnapshot& snapshot) {
   if (const std::string problem = DeadLetterProblem(snapshot); !problem.empty()) {
-    return GroupDiagnosis{
-        GroupState::kFailing, StrCat("dead letters: ", problem),
-        "see which messages fail with mqadmin deadLetters -g GROUP, and why in the members' logs; "
-        "after the fix, use mqadmin resendDeadLetters"};
+    return GroupDiagnosis{GroupState::kFailing, StrCat("dead letters: ", problem),
+                          "see which messages fail, and why, with mqadmin deadLetters -g GROUP; "
+                          "after the fix, use mqadmin resendDeadLetters"};
   }
   if (!snapshot.fifo_topic.empty() && !snapshot.concurrent_member.empty()) {
     return GroupDiagnosis{

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/message/consume_failure.h"
 #include "orbitmq/message_queue.h"
 #include "tools/admin/query/groups/lite_view.h"
 #include "tools/json/json_value.h"
@@ -69,7 +70,7 @@ struct GroupSnapshot {
   double ok_tps = 0;                   // The sum over the listeners of all members.
   double failed_tps = 0;
   double delivered_tps = 0;                 // By the brokers, in the last minute.
-  std::optional<int64_t> dead_letters = 0;  // nullopt if a broker did not tell.
+  std::optional<int64_t> dead_letters = 0;  // The pending ones; nullopt if a broker did not tell.
   int64_t recent_dead_letters = 0;          // In the last kRecentDeadLettersMs.
   int64_t dead_letter_age_ms = INT64_MAX;   // Of the latest one, if it is recent.
   std::string denial{};                     // See proto::ConsumeStats::denied_consumer.
@@ -99,6 +100,7 @@ struct GroupSnapshot {
   std::string timer_problem{};
   std::string timer_remedy{};
   std::optional<LiteGroupView> lite{};  // For a lite group, if its masters respond.
+  ConsumeFailure last_failure{};        // Of the latest pending dead letter.
 };
 
 enum class GroupState : uint8_t {

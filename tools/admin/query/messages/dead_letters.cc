@@ -16,6 +16,7 @@
 #include "remoting/protocol/bodies/groups/redelivery.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/protocol/header_codec.h"
+#include "remoting/stubs/stub_call.h"
 #include "tools/admin/client/extension_call.h"
 #include "tools/admin/client/name_checks.h"
 #include "tools/admin/query/messages/message_view.h"
@@ -79,6 +80,7 @@ bool IsSelectedDeadLetter(const DeadLetter& message, const DeadLetterSelection& 
 Result<std::vector<DeadLetter>> SelectDeadLetters(const DeadLetterPage& page, const DeadLetterQueue& queue,
                                                   const DeadLetterSelection& selection) {
   const std::vector<std::string_view> resent_times = Split(page.header.resent_times, ',');
+  const std::vector<std::string_view> discarded_times = Split(page.header.discarded_times, ',');
   std::vector<DeadLetter> selected;
   std::string_view rest = page.records.view();
   for (size_t i = 0; !rest.empty(); ++i) {
@@ -97,13 +99,129 @@ Result<std::vector<DeadLetter>> SelectDeadLetters(const DeadLetterPage& page, co
       if (!message.resent_ms)
         return Status(StatusCode::kCorrupt, StrCat(queue.broker.ToString(), ": invalid resentTimes"));
     }
+    if (i < discarded_times.size()) message.discarded_ms = ParseInt<int64_t>(discarded_times[i]).value_or(0);
+    if (const auto failure = FindFailure(view->properties, view->reconsume_times))
+      message.failure = BoundedFailure(failure->reason, failure->consumer);
     if (view->queue_offset.value < queue.end && IsSelectedDeadLetter(message, selection))
       selected.push_back(std::move(message));
   }
   return selected;
 }
 
+class DeadLetterCountStub final {
+ public:
+  explicit DeadLetterCountStub(net::RpcClient& rpc) : rpc_(rpc) {}
+  void Count(const Endpoint& to, const proto::DeadLettersRequestHeader& header, Duration timeout,
+             Completion<proto::DeadLetterCountHeader> done) {
+    rpc_.Call(to, proto::MakeRequest(proto::RequestCode::kCountDeadLetters, header), timeout,
+              net::ExpectHeader(std::move(done)));
+  }
+
+ private:
+  net::RpcClient& rpc_;
+};
+
+// A queue of a dead-letter topic that has messages.
+struct FilledDeadLetterQueue {
+  size_t group_index = 0;
+  Endpoint broker{};
+  MessageQueue queue{};
+  proto::TopicOffset range{};
+  int64_t recent_from = 0;  // A queue offset.
+};
+
+// Records failures in `counts`, as does FindRecentDeadLetters.
+std::vector<FilledDeadLetterQueue> FindFilledQueues(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                    const std::vector<std::string>& groups,
+                                                    std::vector<Result<DeadLetterCount>>& counts) {
+  std::vector<std::pair<Endpoint, std::string>> requests;
+  for (const std::string& group : groups) {
+    for (const Endpoint& broker : brokers) requests.emplace_back(broker, DlqTopic(group));
+  }
+  std::vector<FilledDeadLetterQueue> filled;
+  const auto stats = cluster.admin().CallEach(&net::AdminStub::GetTopicStats, requests);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    if (stats[i].status().wire_code() == proto::ResponseCode::kTopicNotExist) continue;
+    if (!stats[i].ok()) {
+      counts[i / brokers.size()] = stats[i].status();
+      continue;
+    }
+    for (const auto& [queue, range] : stats[i]->offset_table) {
+      if (range.max_offset > range.min_offset)
+        filled.push_back({i / brokers.size(), requests[i].first, queue, range, range.max_offset});
+    }
+  }
+  return filled;
+}
+
+void FindRecentDeadLetters(Cluster& cluster, int64_t from_ms, std::vector<FilledDeadLetterQueue>& queues,
+                           std::vector<Result<DeadLetterCount>>& counts) {
+  std::vector<std::pair<Endpoint, proto::SearchOffsetRequestHeader>> searches;
+  std::vector<FilledDeadLetterQueue*> searched;
+  for (FilledDeadLetterQueue& filled : queues) {
+    if (filled.range.last_update_timestamp < from_ms) continue;
+    searches.push_back(
+        {filled.broker,
+         {.topic = filled.queue.topic, .queue_id = filled.queue.queue_id, .timestamp = from_ms}});
+    searched.push_back(&filled);
+  }
+  const auto starts = cluster.admin().CallEach(&net::BrokerStub::SearchOffset, searches);
+  for (size_t i = 0; i < searches.size(); ++i) {
+    if (starts[i].ok()) {
+      searched[i]->recent_from = *starts[i];
+    } else {
+      counts[searched[i]->group_index] = starts[i].status();
+    }
+  }
+}
+
+// Only queue 0 of an OrbitMQ broker has resends and discards. `reply` is the first response to `request`.
+Result<proto::DeadLetterCountHeader> FinishDeadLetterCount(Cluster& cluster,
+                                                           const FilledDeadLetterQueue& filled,
+                                                           const proto::DeadLettersRequestHeader& request,
+                                                           Result<proto::DeadLetterCountHeader> reply) {
+  if (filled.queue.queue_id != 0 ||
+      reply.status().wire_code() == proto::ResponseCode::kRequestCodeNotSupported) {
+    return proto::DeadLetterCountHeader{
+        .pending = filled.range.max_offset - filled.range.min_offset,
+        .recent = std::max<int64_t>(filled.range.max_offset - filled.recent_from, 0),
+        .latest_time = filled.range.last_update_timestamp};
+  }
+  for (BrokerWait wait(cluster, filled.broker); reply.ok() && !reply->waiting_for.empty();) {
+    if (Status paused = wait.Pause(reply->waiting_for); !paused.ok()) return paused;
+    reply = cluster.admin().Call(&DeadLetterCountStub::Count, filled.broker, request);
+  }
+  return reply;
+}
+
 }  // namespace
+
+std::vector<Result<DeadLetterCount>> CountDeadLetters(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                      const std::vector<std::string>& groups,
+                                                      int64_t recent_from_ms) {
+  std::vector<Result<DeadLetterCount>> counts(groups.size(), DeadLetterCount());
+  std::vector<FilledDeadLetterQueue> queues = FindFilledQueues(cluster, brokers, groups, counts);
+  FindRecentDeadLetters(cluster, recent_from_ms, queues, counts);
+  std::vector<std::pair<Endpoint, proto::DeadLettersRequestHeader>> requests;
+  for (const FilledDeadLetterQueue& filled : queues)
+    requests.push_back({filled.broker, {groups[filled.group_index], filled.queue.topic, filled.recent_from}});
+  const auto replies = cluster.admin().CallEach(&DeadLetterCountStub::Count, requests);
+  for (size_t i = 0; i < queues.size(); ++i) {
+    Result<DeadLetterCount>& count = counts[queues[i].group_index];
+    if (!count.ok()) continue;
+    const auto part = FinishDeadLetterCount(cluster, queues[i], requests[i].second, replies[i]);
+    if (!part.ok()) {
+      count = part.status();
+      continue;
+    }
+    count->pending += part->pending;
+    count->recent += part->recent;
+    if (part->latest_time <= count->latest_ms) continue;
+    count->latest_ms = part->latest_time;
+    count->latest_failure = BoundedFailure(part->latest_reason, part->latest_consumer);
+  }
+  return counts;
+}
 
 Result<std::vector<DeadLetterQueue>> FindDeadLetterQueues(Cluster& cluster, const std::string& group) {
   const auto view = cluster.View();
@@ -166,7 +284,10 @@ Json::Members ToJson(const DeadLetter& message, size_t body_bytes_max) {
                            {"bornHost", view.born_host.ToString()},
                            {"storeTimestamp", ToEpochMillis(view.store_time)},
                            {"resentTimestamp", Json::Time(message.resent_ms.value_or(0))},
+                           {"discardedTimestamp", Json::Time(message.discarded_ms)},
                            {"reconsumeTimes", view.reconsume_times},
+                           {"failureReason", message.failure.reason},
+                           {"failureConsumer", message.failure.consumer},
                            {"flag", view.flag},
                            {"sysFlag", view.sys_flag},
                            {"properties", Json::ObjectOf(properties)}};

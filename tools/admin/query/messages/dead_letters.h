@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/filter/message_filter.h"
+#include "common/message/consume_failure.h"
 #include "common/message/message_codec.h"
 #include "tools/admin/client/cluster.h"
 #include "tools/json/json_value.h"
@@ -41,9 +42,28 @@ struct DeadLetter {
   std::string id{};  // The unique id, or `offset_id` if the message has none.
   std::string offset_id{};
   std::string topic{};  // The original topic; empty if the message does not name one.
-  // When it was last resent, on the broker's clock; 0 if never. nullopt on an Apache broker.
+  // When it was last resent, on the broker's clock; 0 if never, or if it has been discarded since. nullopt on
+  // an Apache broker.
   std::optional<int64_t> resent_ms{};
+  int64_t discarded_ms = 0;  // 0 unless it is discarded.
+  ConsumeFailure failure{};  // Printable. Empty unless an OrbitMQ consumer has reported it.
+
+  bool pending() const { return resent_ms.value_or(0) == 0 && discarded_ms == 0; }
 };
+
+// The pending dead letters of a group: those that were neither resent nor discarded.
+struct DeadLetterCount {
+  int64_t pending = 0;
+  int64_t recent = 0;
+  int64_t latest_ms = 0;  // When the latest one became a dead letter; 0 if there is none, or that is unknown.
+  ConsumeFailure latest_failure{};
+};
+// Returns the count of each group over `brokers`, which has one replica of each replica group. `recent`
+// counts those stored from `recent_from_ms` on. On Apache's brokers, every dead letter is pending. A group
+// has an error if any broker has failed to answer.
+std::vector<Result<DeadLetterCount>> CountDeadLetters(Cluster& cluster, const std::vector<Endpoint>& brokers,
+                                                      const std::vector<std::string>& groups,
+                                                      int64_t recent_from_ms = INT64_MAX);
 
 // Returns the queues in order of broker name, and reports brokers that are down to the observer. The result
 // is empty if the group has never had a dead letter. kNotFound if the group is known not to exist.

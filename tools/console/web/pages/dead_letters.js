@@ -17,6 +17,8 @@ const OUTCOMES_SHOWN = 200;
 const OUTCOMES = {
   resent: ['good', 'Resent'],
   alreadyResent: ['plain', 'Already resent'],
+  discarded: ['good', 'Discarded'],
+  alreadyDiscarded: ['plain', 'Already discarded'],
   failed: ['bad', 'Failed'],
   unknown: ['warning', 'Unknown'],
 };
@@ -38,7 +40,8 @@ export function deadLetterGroupsPage() {
       whenEmpty: empty('No dead letters', 'No message has exhausted its retries.'),
       columns: [
         column('Group', groupCell, {sort: 'name'}),
-        numberColumn('Dead letters', 'messages', format.count, {sort: 'messages'}),
+        numberColumn('Pending', 'deadLetters', format.count, {sort: 'deadLetters'}),
+        numberColumn('Stored', 'messages', format.count, {sort: 'messages'}),
         numberColumn('Latest', 'lastWriteMs', since, {sort: 'lastWriteMs'}),
       ],
     }),
@@ -48,7 +51,8 @@ export function deadLetterGroupsPage() {
 /** Failures come first, so that they are visible among thousands of outcomes. */
 function outcomeReport(outcomes) {
   const of = (kind) => outcomes.filter(({outcome}) => outcome === kind);
-  const shown = ['failed', 'unknown', 'resent', 'alreadyResent'].flatMap(of).slice(0, OUTCOMES_SHOWN);
+  const order = ['failed', 'unknown', 'resent', 'discarded', 'alreadyResent', 'alreadyDiscarded'];
+  const shown = order.flatMap(of).slice(0, OUTCOMES_SHOWN);
   const save = () => download('outcomes.jsonl', outcomes);
   return (
     outcomes.length > 0 &&
@@ -129,21 +133,45 @@ export function resendButton(text, {group, selection, ...options}) {
   );
 }
 
+/** Takes the same arguments as resendButton. */
+export function discardButton(text, {group, selection, ...options}) {
+  return changeButton(
+    text,
+    {
+      title: `Discard dead letters of ${group}`,
+      needs: ['discardDeadLetters', {group}],
+      action: 'Discard',
+      done: 'The dead letters are discarded',
+      extension: true,
+      request: () => ['POST', url`/groups/${group}/dead-letters/discard`, selection()],
+      report: outcomeReport,
+    },
+    options,
+  );
+}
+
+/** The second line of a cell. */
+const subtext = (text) => text && h('small.clipped.muted', {title: text}, text);
+
+function stateCell({resentTimestamp, discardedTimestamp}) {
+  if (!resentTimestamp && !discardedTimestamp) return muted('Pending');
+  const state = resentTimestamp ? badge('good', 'Resent') : badge('plain', 'Discarded');
+  return h('span', {title: format.time(resentTimestamp ?? discardedTimestamp)}, state);
+}
+
 export function deadLettersPage({group}) {
   const path = url`/groups/${group}/dead-letters`;
   const {topic, tag, sql, pending} = query();
   const filter = {topic, tag, sql};
   const selected = new Set();
-  const resendSelected = h('div.actions');
-  const onSelection = () =>
-    patch(
-      resendSelected,
-      resendButton('Resend selected', {
-        group,
-        selection: () => ({ids: [...selected]}),
-        disabled: selected.size === 0,
-      }),
-    );
+  const selectionActions = h('div.actions');
+  const onSelection = () => {
+    const options = {group, selection: () => ({ids: [...selected]}), disabled: selected.size === 0};
+    patch(selectionActions, [
+      discardButton('Discard selected', options),
+      resendButton('Resend selected', options),
+    ]);
+  };
   onSelection();
   // The list restarts at its first page, which would hide part of the selection.
   const clearSelection = () => {
@@ -173,14 +201,11 @@ export function deadLettersPage({group}) {
             h('span.nowrap', {}, format.time(letter.storeTimestamp)),
           ),
         ),
-        minor(column('Message id', ({msgId}) => h('code.clipped', {}, msgId))),
-        minor(column('Topic', (letter) => clipped(letter.topic))),
-        minor(column('Tag', (letter) => clipped(letter.tag))),
-        minor(column('Keys', ({keys}) => clipped(keys))),
+        minor(column('Id, keys', ({msgId, keys}) => [h('code.id', {}, msgId), subtext(keys)])),
+        minor(column('Topic, tag', (letter) => [clipped(letter.topic), subtext(letter.tag)])),
+        column('Failure', (letter) => [clipped(letter.failureReason), subtext(letter.failureConsumer)]),
         column('Body', (letter) => expandableBody({...letter, topic: PREFIX + group, queueId: 0}, 'Show')),
-        column('Resent', ({resentTimestamp}) =>
-          resentTimestamp ? badge('good', format.time(resentTimestamp)) : muted('No'),
-        ),
+        column('State', stateCell),
       ],
       items,
       {key: ({offsetMsgId}) => offsetMsgId},
@@ -191,7 +216,7 @@ export function deadLettersPage({group}) {
       {name: 'topic', label: 'Topic', value: topic, placeholder: 'All'},
       {name: 'tag', label: 'Tags', value: tag, placeholder: 'a || b'},
       {name: 'sql', label: 'SQL92 filter', value: sql, wide: true},
-      {name: 'pending', label: 'Not resent yet', type: 'checkbox', value: pending},
+      {name: 'pending', label: 'Only pending', type: 'checkbox', value: pending},
     ],
     (values) => navigate(location.pathname + queryString({...values, pending: values.pending || undefined})),
     h('button', {}, 'Show'),
@@ -206,7 +231,8 @@ export function deadLettersPage({group}) {
       description: ['A resent message goes only to the group ', link(url`/groups/${group}`, group), '.'],
       actions: [
         exportButton(group, {...filter, pending}, problems),
-        resendSelected,
+        selectionActions,
+        filtered && discardButton('Discard all matching', {group, selection: () => filter}),
         resendButton(filtered ? 'Resend all matching' : 'Resend all', {
           group,
           selection: () => filter,

@@ -221,12 +221,16 @@ function summary({
   retries,
   scheduledRetries,
   deadLetters,
+  failureReason,
+  failureConsumer,
 }) {
   return [
     notice(
       toneOf(state),
       capitalized(diagnosis),
       advice && remedy(advice, {group}),
+      failureReason &&
+        h('p', {}, 'The latest dead letter failed on ', mono(failureConsumer), ': ', mono(failureReason)),
       throttledBy.map((quota) => h('p', {}, `Throttled in the last minute by ${quota}.`)),
       filters.length > 0 &&
         h('p', {}, 'The lag includes messages that these filters drop: ', mono(filters.join(', '))),

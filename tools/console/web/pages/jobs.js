@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The user's drains and resends, which continue in the background.
+// The user's drains, resends and discards, which continue in the background.
 import {request} from '../api.js';
 import {h} from '../dom.js';
 import * as format from '../format.js';
@@ -52,7 +52,7 @@ export function jobsPage() {
   const columns = [
     column('Job', (/** @type {Job} */ job) => {
       const detail = detailOf(job);
-      const kind = job.path.endsWith('/drain') ? 'Drain' : 'Resend';
+      const kind = {drain: 'Drain', resend: 'Resend', discard: 'Discard'}[job.path.split('/').at(-1)];
       return [
         h('strong', {}, kind),
         job.description && `: ${job.description}`,
@@ -63,7 +63,7 @@ export function jobsPage() {
     minor(numberColumn('Started', 'startedMs', since)),
     actionColumn(stopButton),
   ];
-  const whenEmpty = empty('No jobs', 'Your drains and resends appear here.');
+  const whenEmpty = empty('No jobs', 'Your drains, resends and discards appear here.');
   const key = (/** @type {Job} */ {job}) => job;
   const jobs = live(
     () => get('/jobs'),

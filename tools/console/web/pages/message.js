@@ -26,7 +26,7 @@ import {
   topicLink,
 } from '../widgets.js';
 import {bodyCard, decodeBase64, expandableBody, strictText} from './body.js';
-import {PREFIX, resendButton} from './dead_letters.js';
+import {discardButton, PREFIX, resendButton} from './dead_letters.js';
 
 const STATES = {
   waiting: ['plain', 'Waiting', 'The group has not fetched it yet'],
@@ -115,7 +115,8 @@ export function sendButton(
 function messageActions(message) {
   if (message.topic.startsWith(PREFIX)) {
     const group = message.topic.slice(PREFIX.length);
-    return resendButton('Resend', {group, selection: () => ({ids: [message.offsetMsgId]})});
+    const options = {group, selection: () => ({ids: [message.offsetMsgId]})};
+    return [discardButton('Discard', options), resendButton('Resend', options)];
   }
   if (message.compressed || message.topic.startsWith('%RETRY%')) return null;
   const bytes = decodeBase64(message.bodyBase64);
