@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/message/consume_failure.h"
 #include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "orbitmq/message.h"
@@ -26,9 +27,10 @@ inline Properties CopiedProperties(Properties properties) {
                                                              kLiteTopicProperty,
                                                              "ORIGIN_GROUP",
                                                              "MIRRORED_FROM"};
-  if (properties.erase("FAILURE_RECONSUME_TIMES") > 0) {
-    properties.erase("FAILURE_REASON");
-    properties.erase("FAILURE_CONSUMER");
+  if (properties.contains(property::kFailureReconsumeTimes)) {
+    std::string encoded = PropertiesFromMap(properties);
+    RemoveFailure(encoded);
+    properties = PropertiesToMap(encoded);
   }
   std::erase_if(properties, [](const auto& entry) {
     const std::string& name = entry.first;
