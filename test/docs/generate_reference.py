@@ -55,7 +55,7 @@ METRIC_SUBJECTS = [
     ("NameServer", "namesrv_"), ("Controller", "controller_"), ("Replication", "ha_"),
     ("Storage", "stor(e|age)_"), ("Pop", "pop_"), ("Delayed and timer messages", "tim(er|ing)_|delay_"),
     ("Transactions", "half_|commit_|rollback_|finish_|discarded_"),
-    ("Consumers", "consumer_(?!group)|send_to_dlq"), ("Shared limits", "limit_"),
+    ("Consumers", "consumer_(?!group)|send_to_dlq|dlq_"), ("Shared limits", "limit_"),
     ("Process", "process_|certificate_"), ("Broker", ""),
 ]
 STRING = r'"(?:\\.|[^"\\])*"'

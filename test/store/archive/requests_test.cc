@@ -98,12 +98,11 @@ class ArchiveRequestsTest : public PopServiceTest {
     return proto::MakeRequest(RequestCode::kViewMessageById,
                               proto::ViewMessageRequestHeader{topic, log_offset});
   }
-  std::string Resend(const DecodedMessage& letter) {
+  std::string Resend(const DecodedMessage& letter, int32_t code = RequestCode::kResendDeadLetters) {
     const proto::ResendDeadLettersBody body{{{letter.log_offset, letter.queue_offset}}};
     proto::ResendResultList list;
     EXPECT_TRUE(Eventually([&] {
-      list = BodyOf<proto::ResendResultList>(
-          caller_->Call(RequestCode::kResendDeadLetters, dead_letters_, proto::EncodeBody(body)));
+      list = BodyOf<proto::ResendResultList>(caller_->Call(code, dead_letters_, proto::EncodeBody(body)));
       return list.waiting_for.empty();
     }));
     return list.results.at(0).outcome;
@@ -366,6 +365,7 @@ TEST_F(ArchiveRequestsTest, DeadLetters_AndTheirResentCopies_AreFoundInTheArchiv
   const auto letters = PullAll(DlqTopic("G"));
   Archive();
   ASSERT_EQ(Resend(letters.at(1)), "resent");
+  ASSERT_EQ(Resend(letters.at(0), RequestCode::kDiscardDeadLetters), "discarded");
   Archive();
   Restart();
   ASSERT_EQ(Replay({.topic = DlqTopic("G")}), "ab");
@@ -382,7 +382,7 @@ TEST_F(ArchiveRequestsTest, DeadLetters_AndTheirResentCopies_AreFoundInTheArchiv
   const std::string times = proto::DecodeHeader<proto::DeadLetterPageHeader>(page).value().resent_times;
   EXPECT_TRUE(times.starts_with("0,") && times != "0,0") << times;
   EXPECT_EQ(Resend(letters[1]), "alreadyResent");
-  EXPECT_EQ(Resend(letters[0]), "resent");
+  EXPECT_EQ(Resend(letters[0]), "alreadyDiscarded");
 }
 
 TEST_F(ArchiveRequestsTest, LightQueues_HoldTheLogForTheirTopicsReserveTime) {

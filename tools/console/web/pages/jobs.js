@@ -52,7 +52,7 @@ export function jobsPage() {
   const columns = [
     column('Job', (/** @type {Job} */ job) => {
       const detail = detailOf(job);
-      const kind = {drain: 'Drain', resend: 'Resend', discard: 'Discard'}[job.path.split('/').at(-1)];
+      const kind = ['Drain', 'Discard', 'Resend'].find((name) => job.path.endsWith(name.toLowerCase()));
       return [
         h('strong', {}, kind),
         job.description && `: ${job.description}`,
