@@ -60,11 +60,14 @@ Progress PersistedFile::Write() {
     waiting.swap(waiting_);
   }
   const Status status = AppendOrRewrite();
-  if (!status.ok()) {
+  const bool was_failing = std::exchange(failing_, !status.ok());
+  if (failing_ && !was_failing) {
     env_.log().Error("cannot write a configuration file; retrying",
                      {{"path", path_}, {"error", status.ToString()}});
-    retry_ = disk_.PostAt(env_.clock().Monotonic() + kRetryAfter, [this] { step_task_.Signal(); });
   }
+  if (was_failing && !failing_) env_.log().Info("wrote the configuration file again", {{"path", path_}});
+  if (failing_)
+    retry_ = disk_.PostAt(env_.clock().Monotonic() + kRetryAfter, [this] { step_task_.Signal(); });
   for (Completion<Done>& done : waiting) done(ToResult(status));
   return Progress::kIdle;
 }

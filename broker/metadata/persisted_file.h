@@ -60,7 +60,8 @@ class PersistedFile final {
   BeforeWrite before_write_;
   TableJournal journal_;
   std::atomic<bool> stale_{false};
-  // The timers are owned by the disk executor.
+  // These three are owned by the disk executor.
+  bool failing_ = false;
   Timer retry_;
   Timer fold_journal_;
   Mutex mutex_;

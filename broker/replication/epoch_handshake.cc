@@ -19,6 +19,7 @@ constexpr Duration kEpochConnectTimeout = std::chrono::seconds(1);
 constexpr Duration kEpochBackoffMin = std::chrono::milliseconds(10);
 constexpr Duration kEpochBackoffMax = std::chrono::milliseconds(500);
 constexpr Duration kEpochDivergedRetryDelay = std::chrono::seconds(2);
+constexpr Duration kEpochSaveRetryDelay = std::chrono::seconds(1);
 constexpr Duration kRepairTimeout = std::chrono::seconds(10);
 // Each attempt takes this slave out of the in-sync set for a moment.
 constexpr Duration kRepairBackOffMin = std::chrono::seconds(1);
@@ -85,6 +86,7 @@ void EpochHandshake::OnFailure(ReplicaSession::Failure failure, std::string_view
                          {{"master", session_.address()}, {"reason", why}});
   }
   SetState(HaSlaveState::kConnecting, StrCat("cannot replicate from the master: ", why));
+  if (failure == ReplicaSession::Failure::kSave) save_failed_ = true;
   if (failure != ReplicaSession::Failure::kClosed) return;
   last_heard_.store(kNever);  // The next heartbeat reports this to the controllers.
   master_->on_lost();
@@ -167,6 +169,8 @@ void EpochHandshake::RequestRecordToVerify(LogOffset last_record) {
 void EpochHandshake::VerifyRecord() {
   if (session_.records().pending.size() < stream_.expected_record.size()) return;
   record_verified_ = session_.records().pending.starts_with(stream_.expected_record);
+  if (record_verified_ && save_failed_)
+    deps_.store.replication().Confirm(std::min(stream_.confirmed, stream_.common_end));
   if (!record_verified_) {
     const auto own = files_.history();
     const LogOffset record = session_.records().begin;
@@ -177,7 +181,7 @@ void EpochHandshake::VerifyRecord() {
 
 void EpochHandshake::StartFollowing() {
   const auto follow = [this](const Status& saved) {
-    if (!saved.ok()) return session_.Fail(saved.text());
+    if (!saved.ok() || save_failed_) return StayWithoutAppending(saved);
     log_trusted_ = true;
     record_verified_ = diverged_ = false;
     differs_from_ = {INT64_MAX};
@@ -192,11 +196,28 @@ void EpochHandshake::StartFollowing() {
   };
   // Compare the histories on the reader, where an earlier write may still be in progress.
   RunOnReader(
-      [&files = files_, &store = deps_.store, history = stream_.master.history] {
+      [&files = files_, &store = deps_.store, history = stream_.master.history, retry = save_failed_] {
         if (Status s = files.LowerConfirmed(store); !s.ok()) return s;
-        return *files.history() == history ? Status() : files.SaveHistory(history);
+        return *files.history() == history && !retry ? Status() : files.SaveHistory(history);
       },
       follow);
+}
+
+// The connection stays open, because a slave that does not hear from its master counts as isolated. Even if
+// the save has succeeded, only the next connection may append: this one began without clamping the progress.
+void EpochHandshake::StayWithoutAppending(const Status& saved) {
+  stream_.phase = Phase::kUnableToSave;
+  save_failed_ = !saved.ok();
+  // Reads wait for the master's confirmed offset, which arrives with the record that is verified.
+  const store::Watermarks watermarks = deps_.store.watermarks();
+  if (save_failed_ && watermarks.confirmed < watermarks.dispatched) record_verified_ = false;
+  const std::string activity =
+      save_failed_ ? StrCat("cannot replicate from the master: ", saved.text()) : "reconnecting";
+  session_.SetState(HaSlaveState::kConnecting, /*overlap_matches=*/true, activity);
+  if (save_failed_ && failure_throttle_.Allows(deps_.env.clock())) {
+    deps_.env.log().Warn("cannot replicate from the master; retrying",
+                         {{"master", session_.address()}, {"reason", saved.text()}});
+  }
 }
 
 void EpochHandshake::RequestLog(LogOffset from, Phase phase) {
@@ -310,7 +331,7 @@ size_t EpochHandshake::ConsumeFrame(std::string_view input) {
   if (!decoded.ok() || !decoded->has_value()) return 0;
   auto* handshake = std::get_if<MasterHandshake>(&(*decoded)->frame);
   if ((handshake != nullptr) != (stream_.phase == Phase::kHandshake) ||
-      stream_.phase == Phase::kWaitingForDisk) {
+      stream_.phase == Phase::kWaitingForDisk || stream_.phase == Phase::kUnableToSave) {
     session_.Fail("unexpected frame from the master");
   } else if (handshake != nullptr) {
     stream_.master = std::move(*handshake);
@@ -373,6 +394,10 @@ void EpochHandshake::OnProgress() {
 
 void EpochHandshake::OnTick(MonoTime now) {
   if (!session_.connected()) return;
+  if (stream_.phase == Phase::kUnableToSave) {
+    if (now - session_.last_write() >= kEpochSaveRetryDelay) session_.Reconnect(Duration(0));
+    return;
+  }
   const auto options = deps_.options.Get();
   // OrbitMQ masters send ten heartbeats per second; Apache masters send one every five seconds.
   const Duration timeout =

@@ -29,6 +29,10 @@ namespace orbitmq::broker {
 // from that record on, and overwrites its own copy (decision 0179). By then its log is known to be a prefix
 // of the master's, so both have the same records there.
 //
+// A slave that cannot save the history or its progress, as on a full disk, only compares its log, and does
+// not acknowledge its end. That suffices to serve reads and to copy the master's tables, which allow it to
+// free space.
+//
 // Confirmed records are truncated only after an unclean election. Otherwise the slave keeps its log and waits
 // for an operator.
 //
@@ -64,6 +68,7 @@ class EpochHandshake final : private ReplicaSession::Handshake {
     kLocatingLogStart,  // Requested offset 0 to find where the master's log begins.
     kRepairing,         // Receiving the replacement of a corrupt record.
     kFollowing,
+    kUnableToSave,  // The logs match, but nothing may be appended.
   };
   // The state of one connection.
   struct Stream {
@@ -79,6 +84,7 @@ class EpochHandshake final : private ReplicaSession::Handshake {
 
   Settings settings() const override;
   bool MayConnect() const override;
+  bool MayAppend() const override { return !save_failed_; }
   void OnConnected() override;
   void OnDisconnected() override { last_heard_.store(kNever); }
   size_t OnInput(std::string_view input) override;
@@ -96,6 +102,7 @@ class EpochHandshake final : private ReplicaSession::Handshake {
   void RequestRecordToVerify(LogOffset last_record);
   void VerifyRecord();
   void StartFollowing();
+  void StayWithoutAppending(const Status& saved);
   // The corrupt record, if it is time for an attempt to replace it.
   std::optional<LogOffset> RecordToRepair() const;
   void BeginRepair(LogOffset record);
@@ -117,6 +124,7 @@ class EpochHandshake final : private ReplicaSession::Handshake {
   std::optional<Master> master_;  // nullopt: stopped.
   Stream stream_;
   bool log_trusted_ = false;  // Since startup, the log has been verified to belong to this group.
+  bool save_failed_ = false;  // Until the history has been saved again.
   // What is known about the current master.
   bool record_verified_ = false;
   bool locate_log_start_ = false;
