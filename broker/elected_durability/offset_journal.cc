@@ -28,6 +28,55 @@ QueueKey OffsetsQueue() { return {std::string(names::kOffsetJournalTopic), kOffs
 
 Status NotCurrentMaster() { return {StatusCode::kUnavailable, "this broker is not currently the master"}; }
 
+// Applies journal records in order. The first ones are usually older than the slave's copy of the table. One
+// by one they would lower its offsets for a moment, after which sends must wait for a save of the whole
+// table, so consecutive records that contain only commits are merged.
+class JournalReplay final {
+ public:
+  JournalReplay(ConsumerOffsets& offsets, store::MessageStore& store) : offsets_(offsets), store_(store) {}
+
+  Status Add(LogOffset at) {
+    const auto record = ReadMessage(store_, at);
+    if (!record.ok()) return record.status();
+    if (!store::WrittenByBroker(record->view)) return {};
+    const auto table = proto::DecodeBody<OffsetCopies::Copy>(record->view.body);
+    if (!table.ok()) return table.status();
+    const auto deleted = [&](std::string_view topic) { return store_.DeletedSince(topic, record->view); };
+    if (HasOnlyCommits(*table)) {
+      for (const auto& [key, queues] : table->offset_table) {
+        if (deleted(SplitKey(key).topic)) continue;
+        proto::QueueOffsetMap& merged = commits_.offset_table[key];
+        for (const auto& [queue_id, offset] : queues) merged[queue_id] = offset;
+      }
+      return {};
+    }
+    ApplyCommits();
+    // Apply group removals first: the record's offsets were read after those groups were removed.
+    for (const auto& [key, queues] : table->offset_table) {
+      if (const auto [topic, group] = SplitKey(key); topic.empty()) offsets_.RemoveGroup(group);
+    }
+    offsets_.copies().Import(*table, deleted);
+    return {};
+  }
+
+  void ApplyCommits() {
+    if (commits_.offset_table.empty()) return;
+    offsets_.copies().Import(std::exchange(commits_, {}), [](std::string_view) { return false; });
+  }
+
+ private:
+  static bool HasOnlyCommits(const OffsetCopies::Copy& record) {
+    const auto is_removal = [](const auto& entry) { return entry.second.empty(); };
+    return !record.reset_table && !record.begin_again_table && !record.fence_table &&
+           !record.queue_fence_table && !record.queue_fences_until &&
+           std::ranges::none_of(record.offset_table, is_removal);
+  }
+
+  ConsumerOffsets& offsets_;
+  store::MessageStore& store_;
+  OffsetCopies::Copy commits_;
+};
+
 }  // namespace
 
 OffsetJournal::OffsetJournal(Dependencies deps)
@@ -45,31 +94,21 @@ Status OffsetJournal::Replay() {
   QueueOffset next{
       std::max(range.min.value,
                deps_.offsets.Query(kJournalPosition).value_or(range.max.value - kReplayedRecordsMax))};
+  JournalReplay replay(deps_.offsets, deps_.store);
   Status first_error;
   while (next < range.max) {
     const auto units = deps_.store.ReadUnits(OffsetsQueue(), next, 1024);
-    if (units.empty()) return {StatusCode::kIoError, "cannot read the consumer offset journal"};
+    if (units.empty()) {
+      first_error = {StatusCode::kIoError, "cannot read the consumer offset journal"};
+      break;
+    }
     for (const store::QueueUnit& unit : units) {
-      if (Status s = ReplayRecord(unit.log_offset); first_error.ok()) first_error = s;
+      if (Status s = replay.Add(unit.log_offset); first_error.ok()) first_error = s;
     }
     next += std::ssize(units);
   }
+  replay.ApplyCommits();
   return first_error;
-}
-
-Status OffsetJournal::ReplayRecord(LogOffset at) {
-  const auto record = ReadMessage(deps_.store, at);
-  if (!record.ok()) return record.status();
-  if (!store::WrittenByBroker(record->view)) return {};
-  const auto table = proto::DecodeBody<proto::ConsumerOffsetSerializeWrapper>(record->view.body);
-  if (!table.ok()) return table.status();
-  // Apply group removals first: the record's offsets were read after those groups were removed.
-  for (const auto& [key, queues] : table->offset_table) {
-    if (const auto [topic, group] = SplitKey(key); topic.empty()) deps_.offsets.RemoveGroup(group);
-  }
-  deps_.offsets.copies().Import(
-      *table, [&](std::string_view topic) { return deps_.store.DeletedSince(topic, record->view); });
-  return {};
 }
 
 void OffsetJournal::Begin() {

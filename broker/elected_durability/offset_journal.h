@@ -58,7 +58,6 @@ class OffsetJournal final {
   void Write();
   void Append(QueueId queue, std::string_view body, store::AppendCompletion done);
   void OnWritten(const Result<store::AppendReceipt>& receipt, ChangedQueues changed, Waiters waiters);
-  Status ReplayRecord(LogOffset at);
 
   Dependencies deps_;
   Mutex mutex_;

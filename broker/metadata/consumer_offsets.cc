@@ -2,6 +2,7 @@
 #include "broker/metadata/consumer_offsets.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "common/base/injected_bug.h"
@@ -14,6 +15,8 @@ namespace {
 
 // Apache increments the table version once per this many commits (consumerOffsetUpdateVersionStep).
 constexpr uint64_t kCommitsPerVersion = 500;
+// Bounds the memory of ClampToQueueEnds, because there may be a million lite topics.
+constexpr size_t kTopicsWithKnownEndsMax = 50'000;
 
 }  // namespace
 
@@ -258,21 +261,16 @@ bool ConsumerOffsets::ResetPending(const OffsetKey& key) const {
 Result<size_t> ConsumerOffsets::ClampToQueueEnds(store::QueueReader& queues) {
   if (BugInjected(Bug::kNoOffsetClamp)) return size_t{0};
   size_t clamped = 0;
-  // By queue id. Sends wait for this pass, and many groups share a queue.
-  NameMap<std::vector<int64_t>> ends_by_topic;
+  // Sends wait for this pass, and many groups share a queue. A known end is a lower bound, 0 at first.
+  NameMap<std::map<QueueId, int64_t>> known_ends;
   table_.UpdateAll([&](std::string_view group, std::string_view topic, TopicPositions& positions) {
-    auto known = ends_by_topic.find(topic);
-    if (known == ends_by_topic.end() && !IsLightQueue(topic))
-      known = ends_by_topic.try_emplace(std::string(topic)).first;
-    std::vector<int64_t> unshared;
-    std::vector<int64_t>& ends = known == ends_by_topic.end() ? unshared : known->second;
+    if (known_ends.size() >= kTopicsWithKnownEndsMax) known_ends.clear();
+    auto ends = known_ends.find(topic);
+    if (ends == known_ends.end()) ends = known_ends.try_emplace(std::string(topic)).first;
     for (QueuePosition& queue : positions.queues) {
-      if (!queue.committed) continue;
-      const auto index = static_cast<size_t>(queue.id);
-      if (index < ends.size() && *queue.committed <= ends[index]) continue;
-      const int64_t end =
-          queues.Range({std::string(topic), queue.id}).value_or(store::OffsetRange{}).max.value;
-      if (index == ends.size()) ends.push_back(end);
+      int64_t& end = ends->second[queue.id];
+      if (!queue.committed || *queue.committed <= end) continue;
+      end = queues.Range({std::string(topic), queue.id}).value_or(store::OffsetRange{}).max.value;
       if (*queue.committed <= end) continue;
       deps_.env.log().Warn(
           "consumer offset is past the recovered end of its queue; lowering it",

@@ -56,7 +56,7 @@ orbitmq_test(NAME broker_test
 orbitmq_test(NAME ha_test
   SRCS broker_fixture.cc replication/ha_faults_test.cc replication/ha_resync_test.cc
     replication/log_chunker_test.cc replication/ha_test.cc requests/queue_kinds_test.cc
-    replication/epochs_test.cc
+    replication/epochs_test.cc failover/offset_replay_test.cc
     failover/group_retention_test.cc failover/isolated_broker_test.cc failover/new_group_test.cc
     failover/retention_table_test.cc failover/repair_agent_test.cc failover/full_slave_test.cc
     failover/controller_mode_test.cc replication/min_in_sync_test.cc failover/readiness_test.cc
