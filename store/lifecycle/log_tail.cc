@@ -25,6 +25,13 @@ Status CorruptBeforeEnd(std::string_view what, std::string_view last_resort) {
 
 }  // namespace
 
+Status UnreadableTailError(const Status& read_error) {
+  return {read_error.code(),
+          StrCat("cannot read the end of the commit log: ", read_error.text(),
+                 ". Nothing was changed in the log. Replace this replica if another is intact; otherwise see "
+                 "\"Unreadable blocks\" in docs/operating/mqstore.md")};
+}
+
 LogTail::LogTail(Dependencies deps, Evidence evidence, LogOffset from)
     : deps_(deps),
       evidence_(evidence),
@@ -32,7 +39,7 @@ LogTail::LogTail(Dependencies deps, Evidence evidence, LogOffset from)
 
 Result<bool> LogTail::Next() {
   const auto found = scanner_.Next();
-  if (found == LogScanner::Found::kFailed) return scanner_.why().Annotate("recovery");
+  if (found == LogScanner::Found::kFailed) return UnreadableTailError(scanner_.why());
   end_ = scanner_.position();
   if (found == LogScanner::Found::kCorrupt) reason_ = scanner_.why().text();
   if (found == LogScanner::Found::kRecord) {
@@ -89,7 +96,7 @@ Status LogTail::ExamineEnd(LogScanner::Found found) {
   const bool expected = reason_.empty() && end_ >= evidence_.flushed;
   if (expected && !evidence_.crashed && evidence_.clears_tail) return {};
   const auto data_end = EndOfNonZeroBytes(deps_.commit_log, end_);
-  if (!data_end.ok()) return data_end.status();
+  if (!data_end.ok()) return UnreadableTailError(data_end.status());
   data_end_ = *data_end;
   if (expected && data_end_ == end_) return {};
   if (reason_.empty())

@@ -66,6 +66,9 @@ class LogTail final {
   bool records_follow_ = false;
 };
 
+// The error with which a startup fails if the disk cannot read the end of the log.
+Status UnreadableTailError(const Status& read_error);
+
 // Durably keeps the controllers from electing this replica while another may have a longer log, and makes the
 // broker fence the consumer offsets. Call before removing records that may have been acknowledged.
 Status MarkLogIncomplete(FileSystem& files, const std::string& root);

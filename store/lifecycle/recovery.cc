@@ -57,14 +57,17 @@ bool IsExpiredLightQueue(const QueueBounds& bounds, const CommitLog& log) {
 }
 
 // The checkpoint of a backup is older than its queue files, by long enough for lite queues to be forgotten.
-bool AreForgottenFrom(LogOffset from, const CommitLog& log, std::set<std::string> lite_queues) {
+Result<bool> IsAnyInUseAfter(LogOffset from, const CommitLog& log, std::set<std::string> lite_queues) {
   LogScanner scanner(log, from, LogScanner::BodyChecks::kTrust);
-  while (!lite_queues.empty() && scanner.Next() == LogScanner::Found::kRecord) {
+  while (!lite_queues.empty()) {
+    const auto found = scanner.Next();
+    if (found == LogScanner::Found::kFailed) return UnreadableTailError(scanner.why());
+    if (found != LogScanner::Found::kRecord) break;
     const auto command = CommittedCommandOf(scanner.record());
     if (!command || command->action != TopicCommand::Action::kForget) continue;
     for (const auto& [name, floor] : command->floors) lite_queues.erase(name);
   }
-  return lite_queues.empty();
+  return !lite_queues.empty();
 }
 
 std::string BootLine(std::string_view boot_id) { return StrCat("\nboot ", boot_id, ";"); }
@@ -242,14 +245,14 @@ Status Recovery::RewriteUnflushedTail() {
   if (!evidence_.crashed || !evidence_.clears_tail) return {};
   const LogOffset from = std::max(evidence_.flushed, scan_begin_);
   const auto end = EndOfNonZeroBytes(deps_.commit_log, from);
-  if (!end.ok()) return end.status();
+  if (!end.ok()) return UnreadableTailError(end.status());
   // A record can end in zeros, which the next page may hold.
   constexpr int64_t kPageBytes = 4096;
   const Status rewritten = *end > from ? deps_.commit_log.Rewrite(from, *end + kPageBytes) : Status();
   return rewritten.code() == StatusCode::kResourceExhausted ? Status() : rewritten;
 }
 
-bool Recovery::IsStale(const ExactCheckpoint& exact) {
+Result<bool> Recovery::IsStale(const ExactCheckpoint& exact) {
   if (!exact.Matches(out_.apache_checkpoint)) return true;
   const auto segments = deps_.commit_log.segments();
   if (segments->empty()) return exact.dispatched.value != 0;
@@ -261,7 +264,9 @@ bool Recovery::IsStale(const ExactCheckpoint& exact) {
     // be the newest in its queue. Otherwise the log was truncated or replaced, and starting at the checkpoint
     // would overwrite it.
     LogScanner scanner(deps_.commit_log, exact.last_record, LogScanner::BodyChecks::kVerify);
-    if (scanner.Next() != LogScanner::Found::kRecord) return true;
+    const auto found = scanner.Next();
+    if (found == LogScanner::Found::kFailed) return UnreadableTailError(scanner.why());
+    if (found != LogScanner::Found::kRecord) return true;
     const LogOffset end = scanner.position();
     if (end != exact.dispatched && segment->end() != exact.dispatched) return true;
     const MessageView& last = scanner.record();
@@ -302,7 +307,8 @@ bool Recovery::IsStale(const ExactCheckpoint& exact) {
       queue_lost_ |= IsSystemTopic(bounds.queue.topic) || deps_.files.Exists(directory);
     }
   }
-  return missing || !AreForgottenFrom(exact.dispatched, deps_.commit_log, std::move(missing_lite_queues));
+  if (missing) return true;
+  return IsAnyInUseAfter(exact.dispatched, deps_.commit_log, std::move(missing_lite_queues));
 }
 
 Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) {
@@ -317,7 +323,9 @@ Result<bool> Recovery::TryExactCheckpoint(const Result<ExactCheckpoint>& exact) 
   // Also from a stale checkpoint: a superfluous setback is harmless, and the scan may not cover the others.
   deps_.queues.clock_setbacks().Restore(exact->clock_setbacks, exact->dispatched - 1,
                                         FromEpochMillis(exact->last_store_time_ms));
-  if (IsStale(*exact)) {
+  const Result<bool> stale = IsStale(*exact);
+  if (!stale.ok()) return stale.status();
+  if (*stale) {
     deps_.log.Warn(
         "the store has changed since orbitmq/checkpoint was written (another broker used it, or files were "
         "removed); recovering from the queue and index files");

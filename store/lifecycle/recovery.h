@@ -65,7 +65,7 @@ class Recovery final {
   Result<bool> TryExactCheckpoint(const Result<ExactCheckpoint>& exact);
   Status LoadEvidence(const Result<ExactCheckpoint>& exact);
   Status RewriteUnflushedTail();
-  bool IsStale(const ExactCheckpoint& exact);
+  Result<bool> IsStale(const ExactCheckpoint& exact);
   Status StartFromFiles();
   Status BeginRebuild();
   // Both fail if the checkpoints or the queues refer to missing segments.

@@ -26,15 +26,18 @@ std::string RangesFilePath(const std::string& root) { return PathOf(root, StoreF
 std::string TokenLine(uint64_t token) { return StrCat("\norbitmq ", token, "\n"); }
 
 // Whether a complete record with a valid CRC starts at `at` and ends at `end`.
-bool EndsWithRecord(const CommitLog& log, LogOffset at, LogOffset end) {
+Result<bool> EndsWithRecord(const CommitLog& log, LogOffset at, LogOffset end) {
   if (at >= end || log.Find(at) == nullptr) return false;
   LogScanner scanner(log, at, LogScanner::BodyChecks::kVerify);
-  if (scanner.Next() != LogScanner::Found::kRecord || scanner.position() > end) return false;
+  auto found = scanner.Next();
+  if (found == LogScanner::Found::kFailed) return scanner.why();
+  if (found != LogScanner::Found::kRecord || scanner.position() > end) return false;
   const RecordCrcCheck crc = CheckRecordCrc(scanner.record_bytes(), scanner.record());
   if (crc != RecordCrcCheck::kMatches && crc != RecordCrcCheck::kNoSpace) return false;
   if (scanner.position() == end) return true;
   // Only an end-of-segment filler may separate the record from `end`.
-  const auto found = scanner.Next();
+  found = scanner.Next();
+  if (found == LogScanner::Found::kFailed) return scanner.why();
   return (found == LogScanner::Found::kRecord ? scanner.record().log_offset : scanner.position()) >= end;
 }
 
@@ -89,7 +92,9 @@ Result<CrcRanges> CrcRanges::Load(const LoadContext& context) {
       range.last_record = context.exact_last_record;
     }
     if (range.end <= context.commit_log.min()) continue;
-    if (EndsWithRecord(context.commit_log, range.last_record, range.end)) {
+    // A read error is no sign of a rewrite. The reader of that record reports it.
+    const Result<bool> unchanged = EndsWithRecord(context.commit_log, range.last_record, range.end);
+    if (!unchanged.ok() || *unchanged) {
       kept.ranges_.push_back(range);
     } else {
       log_discarded(range);

@@ -41,6 +41,7 @@ orbitmq_test(NAME store_test
     lifecycle/topic_command_test.cc
     lifecycle/topic_deletion_test.cc
     lifecycle/topic_expiry_test.cc
+    lifecycle/unreadable_log_test.cc
     log/record_crc_test.cc
     queue/corrupt_unit_test.cc
     queue/many_queues_test.cc
