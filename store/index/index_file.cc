@@ -30,12 +30,16 @@ uint64_t FileBytes(IndexShape shape) {
 struct IndexEntry {
   int32_t hash = 0;
   int64_t log_offset = 0;
+  int32_t seconds = 0;  // Since the file's begin time.
   int32_t previous = 0;
 };
 
 IndexEntry EntryIn(std::string_view entries, int32_t index) {
   const char* const raw = entries.data() + static_cast<size_t>(index) * kEntryBytes;
-  return {LoadBigEndian<int32_t>(raw), LoadBigEndian<int64_t>(raw + 4), LoadBigEndian<int32_t>(raw + 16)};
+  return {.hash = LoadBigEndian<int32_t>(raw),
+          .log_offset = LoadBigEndian<int64_t>(raw + 4),
+          .seconds = LoadBigEndian<int32_t>(raw + 12),
+          .previous = LoadBigEndian<int32_t>(raw + 16)};
 }
 
 Status WriteBytesAt(File& file, uint64_t offset, std::string_view bytes) {
@@ -242,10 +246,12 @@ Status IndexFile::WriteSlots() {
       change = TakeWritableChange(from);
       header = written_;
     }
-    Status status = header == file_header_ ? Status() : WriteBytesAt(*file_, 0, header.Encode());
+    const bool begins_with_header = change && change->offset == 0;
+    Status status;
+    if (header != file_header_ && !begins_with_header) status = WriteBytesAt(*file_, 0, header.Encode());
+    if (status.ok() && change) status = WriteBytesAt(*file_, change->offset, change->bytes);
     if (status.ok()) file_header_ = header;
     if (!change) return status;
-    if (status.ok()) status = WriteBytesAt(*file_, change->offset, change->bytes);
     if (!status.ok()) {
       const MutexLock lock(mutex_);
       slots_->MarkChanged(change->offset, change->bytes.size());
@@ -295,11 +301,10 @@ Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
   int32_t stride = INT32_MAX;
   // Entry numbers must decrease along a chain, so a corrupt file cannot cause an infinite loop.
   while (number > 0) {
-    const char* raw = nullptr;
+    IndexEntry entry;
     if (number >= written) {
-      const size_t at = static_cast<size_t>(number - written) * kEntryBytes;
-      if (at + kEntryBytes > pending.size()) return true;
-      raw = pending.data() + at;
+      if (std::cmp_greater_equal(number - written, pending.size() / kEntryBytes)) return true;
+      entry = EntryIn(pending, number - written);
     } else {
       if (block.empty() || number < block_first) {
         block_first = stride <= kDenseChainStride ? std::max(1, number - kEntriesPerBlock + 1) : number;
@@ -308,23 +313,19 @@ Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
         if (!read.ok()) return read.status();
         if (*read != block.size()) return Status(StatusCode::kIoError, StrCat(path(), " is truncated"));
       }
-      raw = block.data() + static_cast<size_t>(number - block_first) * kEntryBytes;
+      entry = EntryIn(block, number - block_first);
     }
     // As in Apache's files, the time in the first entry is relative to the end of the previous file.
-    const int32_t seconds = number == 1 ? 0 : LoadBigEndian<int32_t>(raw + 12);
+    const int32_t seconds = number == 1 ? 0 : entry.seconds;
     if (seconds < 0) return true;
     // The record was stored within the second that begins at from_ms, or earlier if `seconds` was clamped.
     const int64_t from_ms = header.begin_time_ms + int64_t{seconds} * 1000;
     const bool too_old = from_ms + 999 < query.begin_ms;
     const bool too_new = from_ms - (seconds == 0 ? rollback_ms : 0) > query.end_ms;
-    if (LoadBigEndian<int32_t>(raw) == query.hash && !too_old && !too_new &&
-        !visit({LoadBigEndian<int64_t>(raw + 4)})) {
-      return false;
-    }
-    const auto previous = LoadBigEndian<int32_t>(raw + 16);
-    if (previous >= number || from_ms + 999 + rollback_ms < query.begin_ms) return true;
-    stride = number - std::max(0, previous);
-    number = previous;
+    if (entry.hash == query.hash && !too_old && !too_new && !visit({entry.log_offset})) return false;
+    if (entry.previous >= number || from_ms + 999 + rollback_ms < query.begin_ms) return true;
+    stride = number - std::max(0, entry.previous);
+    number = entry.previous;
   }
   return true;
 }
@@ -332,10 +333,10 @@ Result<bool> IndexFile::Find(const Query& query, Visitor& visit) const {
 int32_t IndexFile::CountTrailingEntriesAt(LogOffset at) const {
   const MutexLock lock(mutex_);
   int32_t count = 0;
+  std::string raw(kEntryBytes, '\0');
   for (int32_t number = written_.next_entry - 1; number > 0; --number) {
-    char raw[kEntryBytes];
     const auto read = file_->ReadAt(EntryAt(number), raw);
-    if (!read.ok() || *read != kEntryBytes || LoadBigEndian<int64_t>(raw + 4) != at.value) break;
+    if (!read.ok() || *read != kEntryBytes || EntryIn(raw, 0).log_offset != at.value) break;
     ++count;
   }
   return count;
@@ -353,7 +354,7 @@ Status IndexFile::Rebuild(const IndexHeader& header) {
     auto read = file_->ReadAt(EntryAt(number), raw);
     if (!read.ok()) return read.status();
     for (int32_t i = 0; i < count; ++i) {
-      const auto [hash, at, previous] = EntryIn(raw, i);
+      const auto [hash, at, seconds, previous] = EntryIn(raw, i);
       // Entries are in log order, and each points to its predecessor in the chain. A hash of 0 means that the
       // sector was lost in a crash; a key that really hashes to 0 merely causes a rebuild of the file.
       if (hash <= 0 || at < newest || previous != slots->Get(SlotOf(hash))) {
