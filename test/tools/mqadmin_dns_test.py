@@ -6,6 +6,7 @@ usage: mqadmin_dns_test.py MQNAMESRV MQBROKER E2E_CLIENT MQADMIN [CASE...]
 """
 
 import pathlib
+import subprocess
 import sys
 
 sys.path.insert(1, f"{sys.path[0]}/..")
@@ -58,6 +59,14 @@ def sdk_finds_a_broker_that_only_the_last_nameserver_knows(site):
     site.broker(f"{LIVE[-1]}:9876")
     site.await_route(f"{LIVE[-1]}:9876", "TBW102")
     assert site.send(site.name(*DEAD, *LIVE), "orders", range(10)) == set(range(10))
+
+
+@case
+def mqadmin_blames_the_nameserver_when_no_address_answers(site):
+    command = [sys.argv[4], "topicList", "-n", site.name("127.0.0.4", "127.0.0.5")]
+    errors = subprocess.run(command, capture_output=True, text=True, check=False).stderr
+    assert "NAMESRV_ADDR" in errors, errors
+    assert "brokerIP1" not in errors, errors
 
 
 def main():

@@ -357,6 +357,8 @@ int Driver::RunOnce(const CommandSpec& command, const Arguments& arguments, Admi
   }
   if (!status.ok()) {
     status = WithLostBrokers(status, admin);
+    // The error names one of the addresses behind a NameServer's host name.
+    if (AdminConnection::Unreachable(status)) name_servers_ = admin.name_servers();
     out.JsonField("error", WithRemedy(status));
   }
   out.Finish();
