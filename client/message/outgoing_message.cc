@@ -23,6 +23,8 @@ namespace {
 
 constexpr size_t kIdempotencyKeyBytesMax = 128;
 constexpr size_t kUsualPropertiesBytes = 100;  // An id, a tag and a key.
+// Only for the error text. The SDK enforces the larger limit, because it also sends to Apache's brokers.
+constexpr size_t kPropertiesBytesAtOwnBrokers = 31'000;
 constexpr int32_t kDelayLevelMax = 18;
 // The end of the year 9999. Catches microsecond or nanosecond timestamps passed as milliseconds.
 constexpr int64_t kDeliverAtMax = 253'402'300'799'999;
@@ -142,8 +144,9 @@ Result<OutgoingMessage> EncodeWithNewId(Message message, const EncodingRules& ru
 
 Status CheckPropertiesSize(const std::string& properties) {
   if (properties.size() <= kPropertiesBytesMax) return {};
-  return Invalid("properties", StrCat("total ", properties.size(), " bytes including keys and tag; at most ",
-                                      kPropertiesBytesMax, " are allowed"));
+  return Invalid("properties", StrCat("total ", properties.size(),
+                                      " bytes including keys and tag; OrbitMQ's brokers accept at most ",
+                                      kPropertiesBytesAtOwnBrokers, ", and Apache's ", kPropertiesBytesMax));
 }
 
 // DEFLATE is as slow on random bytes as on text. Zstandard recognizes them quickly, so it tries a sample.

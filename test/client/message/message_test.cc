@@ -176,6 +176,12 @@ TEST_F(OutgoingTest, EncodeHalf_SetsTransactionProperties) {
             StatusCode::kInvalidArgument);
 }
 
+TEST_F(OutgoingTest, Encode_PropertiesTooLarge_NamesTheLimitOfEachBroker) {
+  Message message = Valid();
+  message.properties["a"] = std::string(40'000, 'x');
+  EXPECT_PRED_FORMAT2(testing::IsSubstring, "at most 31000, and Apache's 32767", Rejection(message));
+}
+
 TEST(RecallHandle, Parse_HandleFromApacheBroker_Succeeds) {
   const auto target = ParseRecallHandle(
       "djEgVGltMTc5ODAxNjI0NCBicm9rZXItYSAxNzk4MDE2MjQ3MDAxIEZEMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAyMUIxRT"
