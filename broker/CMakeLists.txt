@@ -117,6 +117,7 @@ orbitmq_module(NAME broker
     requests/client_handler.cc
     requests/first_offsets.cc
     requests/light_queue_admission.cc
+    requests/mirror_copies.cc
     requests/mixed_batch.cc
     requests/namespace_handler.cc
     requests/offset_handler.cc

@@ -10,6 +10,7 @@
 #include "broker/message/batch_records.h"
 #include "broker/metadata/retry_limit.h"
 #include "broker/replication/second_copy.h"
+#include "broker/requests/mirror_copies.h"
 #include "broker/requests/send_positions.h"
 #include "common/base/injected_bug.h"
 #include "common/base/reason.h"
@@ -129,6 +130,8 @@ std::optional<PutRejection> SendHandler::CheckSend(const Header& header, const n
     return Rejection(ResponseCode::kNoPermission,
                      StrCat("Sending message to topic[", header.topic, "] is forbidden."));
   }
+  if (auto rejection = CheckMirrorFence(header.producer_group, request.command(), deps_.store))
+    return rejection;
   const std::string_view body = request.command().body;
   // A batch may contain empty messages, and consumers must be able to retry those.
   if (body.empty() && !IsRetryTopic(header.topic))
@@ -202,7 +205,7 @@ void SendHandler::RouteAndAppend(net::ServerRequest request, const Header& heade
   if (unique_key.empty()) unique_key = unique_ids_.Next();
   message.properties = StoredProperties(header.properties, message.system, unique_key, *options);
   const bool batch = header.batch.value_or(false);
-  if (!batch) ApplyPriority(message, *config);
+  if (!batch && message.system.priority && !IsMirrorCopy(request.command())) ApplyPriority(message, *config);
   if (auto rejection = RedirectRetry(header, request, message, topic)) {
     return Reject(request, *std::move(rejection));
   }
@@ -428,6 +431,7 @@ TopicRef SendHandler::DeduplicatedTopicOf(const PendingResponse& pending) {
 void SendHandler::Append(net::ServerRequest request, store::AppendRequest append, PendingResponse pending) {
   const uint64_t client = request.peer()->id();
   TopicRef deduplicated = DeduplicatedTopicOf(pending);
+  if (deduplicated && IsMirrorCopy(request.command())) deduplicated = nullptr;
   Store(client, std::move(deduplicated), std::move(append),
         [this, request = std::move(request), pending = std::move(pending)](
             store::AppendResult result, Deduplicator::Originals originals) mutable {
@@ -440,14 +444,21 @@ void SendHandler::Append(net::ServerRequest request, store::AppendRequest append
 
 // Each message takes the steps of a single send.
 std::optional<PutRejection> SendHandler::EncodeMixed(const PutMessage& batch, const PendingResponse& pending,
-                                                     Holder producer, MixedBatch& mixed) const {
+                                                     const net::ServerRequest& request,
+                                                     MixedBatch& mixed) const {
+  const Holder producer = request.holder();
+  const bool copies = IsMirrorCopy(request.command());
   constexpr int32_t kCompression = sys_flag::kCompressed | sys_flag::kCompressionMask;
   const BrokerOptions& options = *pending.options;
   const auto entries = DecodeBatch(batch.body, MixedBatch::kEntriesMax);
   if (!entries.ok()) return Rejection(ResponseCode::kMessageIllegal, std::string(entries.status().text()));
+  const auto born_times = BornTimesOf(request.command(), entries->size());
+  if (!born_times.ok())
+    return Rejection(ResponseCode::kMessageIllegal, std::string(born_times.status().text()));
   PutMessage message;
   for (const BatchEntry& entry : *entries) {
     message = batch;
+    if (!born_times->empty()) message.born_time = (*born_times)[&entry - entries->data()];
     message.flag = entry.flag;
     message.sys_flag = (batch.sys_flag & ~kCompression) | (entry.sys_flag & kCompression);
     message.body = entry.body;
@@ -457,7 +468,7 @@ std::optional<PutRejection> SendHandler::EncodeMixed(const PutMessage& batch, co
                        "a message of a mixed batch needs an id, and cannot be transactional");
     message.properties =
         StoredProperties(entry.properties, message.system, message.system.unique_key, options);
-    ApplyPriority(message, pending.topic->config);
+    if (!copies) ApplyPriority(message, pending.topic->config);
     const QueueId queue_id = message.queue_id;
     if (auto rejection = RouteLiteTopic(message, pending.topic->config, deps_.put)) return rejection;
     if (auto rejection = Admit(message, kSendHooks, pending, batch.topic, producer)) return rejection;
@@ -480,13 +491,15 @@ void SendHandler::AppendMixed(net::ServerRequest request, const PutMessage& batc
   };
   const uint64_t client = request.peer()->id();
   const auto send = std::make_shared<Send>(std::move(request), std::move(pending));
-  if (auto rejection = EncodeMixed(batch, send->pending, send->request.holder(), send->mixed))
+  if (auto rejection = EncodeMixed(batch, send->pending, send->request, send->mixed))
     return Reject(send->request, *std::move(rejection));
+  const TopicRef deduplicated =
+      IsMirrorCopy(send->request.command()) ? nullptr : DeduplicatedTopicOf(send->pending);
   for (MixedBatch::Part& part : send->mixed.parts()) {
     part.append.durability = settings.durability;
     part.append.ignore_in_sync_min = settings.ignore_in_sync_min;
     part.append.reject_without_replicas = settings.reject_without_replicas;
-    Store(client, DeduplicatedTopicOf(send->pending), std::move(part.append),
+    Store(client, deduplicated, std::move(part.append),
           [this, send, &part](store::AppendResult result, Deduplicator::Originals originals) {
             if (result.ok()) CountStored(*result, originals, part.stored, send->pending);
             part.receipt = std::move(result);

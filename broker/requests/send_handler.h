@@ -111,7 +111,7 @@ class SendHandler final {
   void AppendMixed(net::ServerRequest request, const PutMessage& batch, const store::AppendRequest& settings,
                    PendingResponse pending);
   std::optional<PutRejection> EncodeMixed(const PutMessage& batch, const PendingResponse& pending,
-                                          Holder producer, MixedBatch& mixed) const;
+                                          const net::ServerRequest& request, MixedBatch& mixed) const;
   void RejectAppend(net::ServerRequest& request, const Status& error);
   void CountStored(const store::AppendReceipt& receipt, const Deduplicator::Originals& originals,
                    BrokerStats::Stored stored, const PendingResponse& pending);
