@@ -83,6 +83,23 @@ orbitmq_module(NAME admin COLD
     admin/diagnose/timer_findings.cc
     admin/diagnose/unsafe_settings.cc
     admin/diagnose/unsaved_settings.cc
+    admin/mirror/copy_budget.cc
+    admin/mirror/copy_format.cc
+    admin/mirror/copy_map.cc
+    admin/mirror/group_progress.cc
+    admin/mirror/mirror.cc
+    admin/mirror/mirror_metrics.cc
+    admin/mirror/mirror_site.cc
+    admin/mirror/offset_carrier.cc
+    admin/mirror/page_reader.cc
+    admin/mirror/queue_assignment.cc
+    admin/mirror/queue_copier.cc
+    admin/mirror/queue_page.cc
+    admin/mirror/returning_messages.cc
+    admin/mirror/site_switch.cc
+    admin/mirror/state_log.cc
+    admin/mirror/target_group.cc
+    admin/mirror/topic_plan.cc
     admin/preview/change_checks.cc
     admin/preview/loss_account.cc
     admin/query/cluster/archive_report.cc
@@ -195,6 +212,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/replication/controller.cc
     mqadmin/replication/drain.cc
     mqadmin/replication/ha.cc
+    mqadmin/replication/mirror_command.cc
     mqadmin/replication/switch_master.cc
     mqadmin/security/access_explanation.cc
     mqadmin/security/account_options.cc
@@ -211,6 +229,7 @@ orbitmq_module(NAME mqadmin_parts COLD
     mqadmin/security/security_directory.cc
     mqadmin/security/user.cc
     mqadmin/security/user_file.cc
+    mqadmin/session/connection_choice.cc
     mqadmin/session/election_wait.cc
     mqadmin/session/export_file.cc
     mqadmin/session/session.cc

@@ -13,15 +13,16 @@
 #include "tools/admin/query/groups/group_view.h"
 #include "tools/admin/text/java_format.h"
 #include "tools/mqadmin/cli/contexts.h"
-#include "tools/mqadmin/cli/credentials_file.h"
 #include "tools/mqadmin/commands/help.h"
 #include "tools/mqadmin/commands/registry.h"
+#include "tools/mqadmin/session/connection_choice.h"
 
 namespace orbitmq::tools {
 namespace {
 
 constexpr int kJavaExitUsage = 1;
-constexpr char kLocalNameServer[] = "127.0.0.1:9876";
+constexpr char kLocalNameServerHost[] = "127.0.0.1";
+constexpr uint16_t kLocalNameServerPort = 9876;
 
 // Such a server may belong to another cluster than the local NameServer does.
 bool HasServerOption(const CommandSpec& command, const Arguments& arguments) {
@@ -88,15 +89,6 @@ std::string UnusedContextRemedy(FileSystem& files, const std::string& contexts_p
   return StrCat(
       "; with -n or NAMESRV_ADDR, the current context's TLS settings apply only if you add --context ",
       ShellWord(contexts->current));
-}
-
-// Reads the file at `path` or, if `path` is empty, uses the environment.
-Result<ClientCredentials> ChooseCredentials(FileSystem& files, const std::string& path,
-                                            const ClientCredentials& environment) {
-  if (!path.empty()) return ReadCredentialsFile(files, path);
-  const Status valid = client::CheckCredentials(environment);
-  if (!valid.ok()) return valid.Annotate(client::kCredentialsVariables);
-  return environment;
 }
 
 // A NameServer returns the same error for a topic whose brokers are all down as for a topic that never
@@ -235,71 +227,12 @@ void Driver::ErrorObject(std::string_view text) {
 Result<AdminConnection::Options> Driver::ResolveConnection(const CommandSpec& command,
                                                            const Arguments& arguments) {
   if (command.needs == ServerRequirement::kNoServer) return AdminConnection::Options();
-  const ProcessEnvironment& process = deps_.process;
-  TlsSources tls{.options = TlsSettingsOf(arguments),
-                 .context = {},
-                 .environment = process.tls,
-                 .key_password = process.tls_key_password};
-  std::string credentials_path = arguments.Text("credentials");
-  if (arguments.Has("credentials") && credentials_path.empty())
-    return UsageError("--credentials requires a file name");
-  std::string name = arguments.Text("context");
-  std::string addresses = arguments.Text("namesrvAddr");
-  const bool from_env = addresses.empty() && name.empty() && !process.namesrv_addr.empty();
-  if (from_env) addresses = process.namesrv_addr;
-  if (addresses.empty() || !name.empty()) {
-    const auto contexts = Contexts::Load(deps_.env.files(), process.contexts_path);
-    if (!contexts.ok()) return contexts.status();
-    if (name.empty()) name = contexts->current;
-    if (name.empty()) {
-      uses_local_name_server_ =
-          command.needs == ServerRequirement::kNameServer || !HasServerOption(command, arguments);
-      if (uses_local_name_server_) addresses = kLocalNameServer;
-    } else {
-      auto servers = contexts->Find(name);
-      if (!servers.ok()) return servers.status();
-      if (addresses.empty()) addresses = *std::move(servers);
-      tls.context = contexts->TlsOf(name);
-      if (credentials_path.empty()) credentials_path = contexts->CredentialsOf(name);
-    }
-  }
-  AdminConnection::Options options;
-  if (!addresses.empty()) {
-    auto servers = ParseEndpoints(WithNameServerPorts(addresses));
-    if (!servers.ok()) return from_env ? servers.status().Annotate("NAMESRV_ADDR") : servers.status();
-    for (Endpoint& server : *servers) {
-      auto& all = options.name_servers;
-      if (std::find(all.begin(), all.end(), server) == all.end()) all.push_back(std::move(server));
-    }
-  }
-  auto credentials = ChooseCredentials(deps_.env.files(), credentials_path, process.credentials);
-  if (!credentials.ok()) return credentials.status();
-  const std::string& exported_user = process.credentials.access_key;
-  if (!arguments.Has("credentials") && !exported_user.empty() &&
-      (exported_user != credentials->access_key ||
-       process.credentials.secret_key != credentials->secret_key)) {
-    Error(StrCat(command.name, ": ignoring ", client::kCredentialsVariables, ", because the context ", name,
-                 " has credentials (user ", Printable(credentials->access_key),
-                 "); override them with --credentials FILE"));
-  }
-  options.credentials = *std::move(credentials);
-  options.credentials_path = credentials_path;
-  options.allow_plaintext = AllowsPlaintext(tls);
-  auto chosen = ChooseTls(tls);
-  if (!chosen.ok()) return chosen.status();
-  auto context = client::NewClientTls(*chosen);
-  // An interrupted rotateSecrets may have replaced the private key, but not yet its certificate.
-  if (ClientTlsOptions pending = *chosen; !context.ok() && !pending.certificate_path.empty()) {
-    pending.certificate_path += ".tmp";
-    if (auto resumed = client::NewClientTls(pending); resumed.ok()) {
-      chosen = pending;
-      context = std::move(resumed);
-    }
-  }
-  // Not a usage error: the command line can be valid even though a TLS file is unusable.
-  if (!context.ok()) return Status(StatusCode::kFailedPrecondition, context.status().text());
-  options.tls = *std::move(chosen);
-  options.tls_context = *std::move(context);
+  auto options = ChooseConnection(deps_.env, deps_.process, arguments,
+                                  [&](std::string_view text) { Error(StrCat(command.name, ": ", text)); });
+  if (!options.ok() || !options->name_servers.empty()) return options;
+  uses_local_name_server_ =
+      command.needs == ServerRequirement::kNameServer || !HasServerOption(command, arguments);
+  if (uses_local_name_server_) options->name_servers = {{kLocalNameServerHost, kLocalNameServerPort}};
   return options;
 }
 

@@ -82,22 +82,23 @@ Result<proto::ClusterInfo> AdminConnection::FetchCluster() {
 
 std::vector<Result<proto::TopicRouteData>> AdminConnection::FetchRoutes(
     const std::vector<std::string>& topics) {
-  const auto start = [&](size_t i, Completion<proto::TopicRouteData> done) {
-    resolver_->FetchRoute(topics[i], timeout(),
-                          [then = std::move(done)](Result<net::ResolvedRoute> resolved) mutable {
-                            if (resolved.ok()) {
-                              then(std::move(resolved->route));
-                            } else {
-                              then(resolved.status());
-                            }
-                          });
-  };
-  return Resolve<proto::TopicRouteData>(topics.size(), start);
+  std::vector<Result<proto::TopicRouteData>> routes;
+  for (Result<net::ResolvedRoute>& resolved : FetchResolvedRoutes(topics))
+    routes.push_back(resolved.ok() ? Result<proto::TopicRouteData>(std::move(resolved->route))
+                                   : resolved.status());
+  return routes;
 }
 
 Result<net::ResolvedRoute> AdminConnection::FetchResolvedRoute(const std::string& topic) {
-  const auto start = [&](size_t, auto done) { resolver_->FetchRoute(topic, timeout(), std::move(done)); };
-  return std::move(Resolve<net::ResolvedRoute>(1, start).front());
+  return std::move(FetchResolvedRoutes({topic}).front());
+}
+
+std::vector<Result<net::ResolvedRoute>> AdminConnection::FetchResolvedRoutes(
+    const std::vector<std::string>& topics) {
+  const auto start = [&](size_t i, auto done) {
+    resolver_->FetchRoute(topics[i], timeout(), std::move(done));
+  };
+  return Resolve<net::ResolvedRoute>(topics.size(), start);
 }
 
 Result<proto::TopicList> AdminConnection::FetchTopics() {

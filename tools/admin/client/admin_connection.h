@@ -59,6 +59,7 @@ class AdminConnection final : public client::AdminRpc {
   // The results are in the order of `topics`.
   std::vector<Result<proto::TopicRouteData>> FetchRoutes(const std::vector<std::string>& topics);
   Result<net::ResolvedRoute> FetchResolvedRoute(const std::string& topic);
+  std::vector<Result<net::ResolvedRoute>> FetchResolvedRoutes(const std::vector<std::string>& topics);
   Result<proto::TopicList> FetchTopics();
   Result<std::string> FetchValue(const proto::GetKVConfigRequestHeader& key);
 

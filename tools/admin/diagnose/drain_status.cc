@@ -305,6 +305,12 @@ DrainStatus InspectDrain(Cluster& cluster, const std::string& broker_name) {
   return status;
 }
 
+DrainStatus InspectMaster(Cluster& cluster, const Endpoint& master) {
+  DrainStatus status;
+  DrainInspection(cluster, master, status).Run();
+  return status;
+}
+
 Json::Members ToJson(const DrainStatus& status) {
   const auto item_json = [](const DrainItem& item) {
     return Json::Object({{"kind", item.kind},

@@ -55,5 +55,7 @@ struct DrainStatus {
 Json::Members ToJson(const DrainStatus& status);
 // Reads what is left on a replica group. Changes nothing.
 DrainStatus InspectDrain(Cluster& cluster, const std::string& broker_name);
+// The same for one master, whether or not it still accepts sends.
+DrainStatus InspectMaster(Cluster& cluster, const Endpoint& master);
 
 }  // namespace orbitmq::tools

@@ -8,6 +8,7 @@
 
 #include "common/base/strings.h"
 #include "common/message/names.h"
+#include "remoting/protocol/headers/mirror_send.h"
 #include "tools/admin/actions/extend_topics.h"
 #include "tools/admin/query/cluster/properties_view.h"
 #include "tools/admin/query/security/access_queries.h"
@@ -16,8 +17,6 @@
 
 namespace orbitmq::tools::apply {
 namespace {
-
-constexpr std::string_view kMirrorStatePrefix = "orbitmq-mirror-";
 
 // Spells a server's values as the file's reader does. Apache's brokers can have values that it rejects.
 Values Respelled(Kind kind, Values values) {
@@ -196,7 +195,7 @@ void FactorOutSharedValues(Declaration& object, size_t replica_group_count) {
 
 bool LiveSettings::IsSystemObject(Kind kind, const std::string& name) const {
   if (kind != Kind::kTopic && kind != Kind::kGroup) return false;
-  if (name.starts_with(kMirrorStatePrefix)) return true;
+  if (name.starts_with(proto::mirror_send::kNamePrefix)) return true;
   if (kind == Kind::kGroup) return IsSystemGroup(name) || IsPredefinedGroup(name);
   return system_topics.contains(name) || !IsApplicationTopic(name, {.cluster = cluster_name});
 }

@@ -106,7 +106,7 @@ const std::vector<const CommandSpec*>& AllCommands() {
           RotateSecretsCommands(), UserCommands(),          AclCommands(),          ExplainAccessCommands(),
           ImportAclCommands(),     ReconcileCommands(),     RedeliveryCommands(),   DrainCommands(),
           ConsoleCommands(),       InitClusterCommands(),   FormatLevelCommands(),  ArchiveCommands(),
-          LiteCommands(),          ApplyCommands(),         MetaCommands()}) {
+          LiteCommands(),          ApplyCommands(),         MirrorCommands(),       MetaCommands()}) {
       for (const CommandSpec& command : table) joined.push_back(&command);
     }
     // A category can span several tables, but its heading must appear only once.

@@ -35,6 +35,7 @@ std::span<const CommandSpec> InitSecurityCommands();
 std::span<const CommandSpec> RotateSecretsCommands();
 std::span<const CommandSpec> LimitCommands();
 std::span<const CommandSpec> MessageCommands();
+std::span<const CommandSpec> MirrorCommands();
 std::span<const CommandSpec> MonitorCommands();
 std::span<const CommandSpec> NamesrvCommands();
 std::span<const CommandSpec> OffsetCommands();
