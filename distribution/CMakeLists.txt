@@ -9,7 +9,8 @@ install(FILES bin/cluster_controllers.sh bin/cluster_members.sh bin/cluster_repo
   bin/programs.sh DESTINATION "${home}/bin" COMPONENT server)
 install(DIRECTORY conf monitoring DESTINATION "${home}" COMPONENT server)
 install(FILES systemd/orbitmq-broker@.service systemd/orbitmq-controller.service
-  systemd/orbitmq-namesrv.service DESTINATION lib/systemd/system COMPONENT server)
+  systemd/orbitmq-mirror@.service systemd/orbitmq-namesrv.service
+  DESTINATION lib/systemd/system COMPONENT server)
 install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME orbitmq.conf COMPONENT server)
 foreach(pair IN ITEMS mqcluster:cluster.sh mqshutdown:mqshutdown)
   string(REPLACE ":" ";" pair "${pair}")

@@ -18,7 +18,7 @@ namespace orbitmq::broker {
 bool IsMirrorCopy(const proto::CommandView& send);
 
 // Rejects a copy if its mirror has raised the fence since, because the sender then has been replaced or has
-// given up on this send.
+// abandoned this send.
 std::optional<PutRejection> CheckMirrorFence(std::string_view producer_group, const proto::CommandView& send,
                                              store::QueueReader& queues);
 

@@ -265,3 +265,38 @@ groups:
         annotations:
           summary: "{{ $labels.node_id }} deleted messages before it had uploaded them to tiered storage."
           runbook: docs/reference/alerts.md#orbitmqarchivegap
+
+  # Only mqadmin mirror exports these metrics.
+  - name: orbitmq-mirror
+    rules:
+      - alert: OrbitMQMirrorStalled
+        expr: >
+          max by (mirror) (rocketmq_mirror_problems) > 0
+          or max by (mirror) (rocketmq_mirror_active) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} cannot copy everything."
+          runbook: docs/reference/alerts.md#orbitmqmirrorstalled
+
+      # The lag exceeds what the last five minutes have copied.
+      - alert: OrbitMQMirrorLagging
+        expr: >
+          sum by (mirror, topic) (rocketmq_mirror_lag_messages)
+          > sum by (mirror, topic) (increase(rocketmq_mirror_messages_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is {{ $value }} messages behind in {{ $labels.topic }}."
+          runbook: docs/reference/alerts.md#orbitmqmirrorlagging
+
+      # A mirror often finds a gap as it starts, before Prometheus has seen the counters at 0.
+      - alert: OrbitMQMirrorGap
+        expr: >
+          (rocketmq_mirror_lost_messages_total + rocketmq_mirror_rewinds_total) > 0
+          unless (rocketmq_mirror_lost_messages_total + rocketmq_mirror_rewinds_total)
+          == (rocketmq_mirror_lost_messages_total offset 30m + rocketmq_mirror_rewinds_total offset 30m)
+        labels: {severity: warning}
+        annotations:
+          summary: "The source of the mirror {{ $labels.mirror }} has lost messages of {{ $labels.topic }}."
+          runbook: docs/reference/alerts.md#orbitmqmirrorgap

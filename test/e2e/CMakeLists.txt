@@ -74,6 +74,10 @@ orbitmq_script_test(NAME e2e_security LABEL e2e-long OWN_NETWORK TIMEOUT 400
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/security.py" "${PROJECT_BINARY_DIR}/bin"
   TARGETS mqnamesrv mqbroker mqcontroller mqadmin mqstore)
 
+orbitmq_script_test(NAME e2e_mirror_ledger LABEL e2e-long OWN_NETWORK TIMEOUT 400
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mirror_ledger.py" "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqnamesrv mqbroker mqadmin)
+
 # The cluster key, the CA and a password are replaced under load.
 orbitmq_script_test(NAME e2e_rotation LABEL e2e-long OWN_NETWORK TIMEOUT 300
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/rotation.py" "${PROJECT_BINARY_DIR}/bin"

@@ -151,6 +151,25 @@ def backup_alerts(promtool):
     run_promtool(promtool, {"interval": "5m", "input_series": rows, "promql_expr_test": checks})
 
 
+def mirror_alerts(promtool):
+    """The series are synthetic; test/tools/mqadmin_mirror_test.py checks that a mirror exports them.
+
+    The mirror starts with a gap, has a short outage, and is stuck from minute 60 on.
+    """
+    rows = (("active", 'instance="a"', "1x90"), ("active", 'instance="standby"', "0x90"),
+            ("problems", 'instance="a"', "0x40 1 0x17 1x30"),
+            ("lost_messages_total", 'topic="t"', "7x90"), ("rewinds_total", 'topic="t"', "0x90"),
+            ("messages_total", 'topic="t"', "0+100x59 5900x30"),
+            ("lag_messages", 'topic="t"', "9x59 9+100x30"))
+    series = [{"series": f'rocketmq_mirror_{name}{{mirror="m",{labels}}}', "values": values}
+              for name, labels, values in rows]
+    firing = 'ALERTS{alertstate="firing",alertname=~"OrbitMQMirror.*"}'
+    expected = {1: ["MirrorGap"], 42: [], 59: [], 65: ["MirrorStalled"],
+                85: ["MirrorStalled", "MirrorLagging"]}
+    checks = [expectation(firing, minute * 60 - FAULT_AT, names) for minute, names in expected.items()]
+    run_promtool(promtool, {"interval": "1m", "input_series": series, "promql_expr_test": checks})
+
+
 def every_fault_has_a_case():
     assert EXPECTED.keys() == SCENARIOS.keys(), f"update EXPECTED: {EXPECTED.keys() ^ SCENARIOS.keys()}"
     for scenario in SCENARIOS:
@@ -164,6 +183,7 @@ def main():
     report.case("every_fault_has_a_case", every_fault_has_a_case)
     report.case("tiered_storage_alerts_and_panels", tiered_storage_alerts_and_panels, promtool)
     report.case("backup_alerts", backup_alerts, promtool)
+    report.case("mirror_alerts", mirror_alerts, promtool)
     report.case("held_messages_alert", held_messages_alert_once_and_name_their_holder, promtool)
     for scenario in EXPECTED:
         report.case(scenario, check_scenario, promtool, scenario)

@@ -4,7 +4,7 @@
 
 Every query of the dashboard must return data, and every alert must fire when it is provoked. The rules run
 with seconds in place of minutes. The cases build on each other. This cluster has no bucket, so
-alert_rules_test.py covers the alerts and panels of tiered storage and backups, and the one that takes days.
+alert_rules_test.py covers the alerts and panels of tiered storage, backups and mirrors, and the slowest one.
 
 usage: monitoring_test.py MQNAMESRV MQBROKER E2E_CLIENT MQADMIN PROMETHEUS_DIR
 """
@@ -265,7 +265,7 @@ def dead_master_alerts(cluster):
 
 
 def every_alert_was_provoked(cluster):
-    expected = set(re.findall(r"alert: (?!OrbitMQ(?:Archive|Backup|UnreadMessagesHeld))(\w+)",
+    expected = set(re.findall(r"alert: (?!OrbitMQ(?:Archive|Backup|Mirror|UnreadMessagesHeld))(\w+)",
                               RULES.read_text()))
     assert cluster.provoked == expected, cluster.provoked
 

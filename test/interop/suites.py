@@ -23,6 +23,7 @@ from interop.suite_light_queues import light_queues
 from interop.suite_lite import lite, lite_full, lite_proxy, lite_store
 from interop.suite_metrics import metrics
 from interop.suite_migration import migration
+from interop.suite_mirror import mirror
 from interop.suite_mixed import mixed, polling
 from interop.suite_mqadmin import mqadmin
 from interop.suite_namespaces import namespaces
@@ -64,6 +65,7 @@ SUITES = {
     'sdk-pop': sdk_pop,
     'pop-queries': pop_queries,
     'priority': priority,
+    'mirror': mirror,
     'later': later,
     'ordered': ordered,
     'replies': replies,

@@ -154,3 +154,7 @@ orbitmq_script_test(NAME mqadmin_shells LABEL shells
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_terminal_test.py"
     "${PROJECT_BINARY_DIR}/bin" --shells
   TARGETS mqadmin mqnamesrv mqbroker)
+orbitmq_script_test(NAME mqadmin_mirror LABEL e2e-long OWN_NETWORK TIMEOUT 400
+  COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mqadmin_mirror_test.py"
+          "${PROJECT_BINARY_DIR}/bin"
+  TARGETS mqadmin mqnamesrv mqbroker)

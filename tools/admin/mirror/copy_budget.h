@@ -19,7 +19,7 @@ class CopyBudget final : public std::enable_shared_from_this<CopyBudget> {
   // 0 means no rate limit.
   explicit CopyBudget(int64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
 
-  // The most that one queue should read at once.
+  // The most that one queue should read in one page.
   int64_t page_bytes_max() const;
 
   // Returns the memory when its last copy is destroyed.

@@ -167,15 +167,15 @@ void Mirror::Discover() {
 }
 
 void Mirror::CollectReports() {
-  for (auto& [topic, figures] : status_.topics) figures.lag = figures.rejected_queues = 0;
+  for (auto& [topic, metrics] : status_.topics) metrics.lag = metrics.rejected_queues = 0;
   for (TargetGroup* target : Held()) {
     bool stopped = false;
     for (const QueueCopier::Report& report : target->Collect()) {
       const MirrorPosition& position = report.position;
-      MirrorStatus::Topic& figures = status_.topics[position.topic];
-      figures.counts += report.counts;
-      figures.lag += std::max<int64_t>(report.end - position.next, 0);
-      figures.rejected_queues += report.rejected ? 1 : 0;
+      MirrorStatus::Topic& metrics = status_.topics[position.topic];
+      metrics.counts += report.counts;
+      metrics.lag += std::max<int64_t>(report.end - position.next, 0);
+      metrics.rejected_queues += report.rejected ? 1 : 0;
       for (const std::string& notice : report.notices) source_.cluster().observer().Warn(notice);
       Note(report.rejected ? StrCat("queue ", MirrorQueueText(position.source()))
                            : StrCat("topic ", position.topic, " on ", position.source_broker),

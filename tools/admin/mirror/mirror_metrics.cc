@@ -9,10 +9,10 @@ namespace orbitmq::tools {
 
 MirrorStatus::Topic MirrorStatus::Total() const {
   Topic total;
-  for (const auto& [topic, figures] : topics) {
-    total.counts += figures.counts;
-    total.lag += figures.lag;
-    total.rejected_queues += figures.rejected_queues;
+  for (const auto& [topic, metrics] : topics) {
+    total.counts += metrics.counts;
+    total.lag += metrics.lag;
+    total.rejected_queues += metrics.rejected_queues;
   }
   return total;
 }
@@ -28,8 +28,8 @@ std::string MirrorMetricsText(const MirrorStatus& status) {
   const auto by_topic = [&](std::string_view name, Exposition::Type type, std::string_view help,
                             int64_t (*value_of)(const Topic&)) {
     out.Family(name, type, help);
-    for (const auto& [topic, figures] : status.topics)
-      out.Sample({{"mirror", status.name}, {"topic", topic}}, value_of(figures));
+    for (const auto& [topic, metrics] : status.topics)
+      out.Sample({{"mirror", status.name}, {"topic", topic}}, value_of(metrics));
   };
   by_topic("rocketmq_mirror_lag_messages", kGauge, "Messages that wait to be copied.",
            [](const Topic& topic) { return topic.lag; });

@@ -11,7 +11,7 @@
 namespace orbitmq::tools {
 
 // Reads a large page of one queue in one round trip. A broker returns at most 256 KiB per pull, which would
-// limit a queue to 5 MiB/s over a link of 50 ms, so this sends the pulls for consecutive ranges at once.
+// limit a queue to 5 MiB/s over a link of 50 ms, so this sends the pulls for consecutive ranges concurrently.
 // Threads: one executor.
 class PageReader final {
  public:

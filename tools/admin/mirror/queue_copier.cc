@@ -23,7 +23,7 @@ constexpr Duration kQuickPageTime = std::chrono::seconds(1);
 constexpr Duration kCopyRetryPause = std::chrono::seconds(1);
 constexpr Millis kSourcePollTime = std::chrono::seconds(10);
 // A new master serves the end of its queues only once it has replicated it.
-constexpr Duration kPastEndPatience = std::chrono::seconds(10);
+constexpr Duration kPastEndTimeout = std::chrono::seconds(10);
 // How far the clock of a source's new master may be behind that of the old one.
 constexpr int64_t kRewindMarginMs = 60'000;
 
@@ -164,7 +164,7 @@ Async<Done> QueueCopier::Step() {
   const MirrorPosition at = position();
   if (at.next > available_.end) {
     past_end_since_ = past_end_since_.value_or(context_.Now());
-    if (context_.Now() - *past_end_since_ >= kPastEndPatience) co_return co_await Rewind();
+    if (context_.Now() - *past_end_since_ >= kPastEndTimeout) co_return co_await Rewind();
     co_return Status(StatusCode::kUnavailable,
                      StrCat("the source ends at offset ", available_.end, ", before the position ", at.next));
   }

@@ -26,7 +26,7 @@ struct MirrorContext {
   MirrorSite& target;
   Executor& loop;
   std::shared_ptr<CopyBudget> budget;
-  std::string skipped{};  // The message that the operator has given up, as "topic/broker/queue/offset".
+  std::string skipped{};  // The message that the operator has abandoned, as "topic/broker/queue/offset".
 
   MonoTime Now() const { return source.cluster().env().clock().Monotonic(); }
 };

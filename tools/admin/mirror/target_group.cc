@@ -119,9 +119,14 @@ void TargetGroup::Drop() {
 }
 
 Status TargetGroup::Release() {
-  if (!held_) return {};
+  const bool was_held = held_;
   Drop();
-  return log_->Append({}, state_);
+  const bool may_own = std::exchange(saved_at_, {}) != MonoTime{};
+  if (!may_own || (was_held && log_->Append({}, state_).ok())) return {};
+  // A late record of a replaced instance fails the next append, but does not take the lease.
+  const auto tail = log_->Read(StateLog::Extent::kState);
+  if (!tail.ok() || tail->owner != context_.instance) return tail.status();
+  return log_->Append({}, tail->state);
 }
 
 Status TargetGroup::Save() {

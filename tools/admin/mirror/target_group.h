@@ -38,7 +38,7 @@ class TargetGroup final {
   const std::string& other_owner() const { return other_owner_; }
   // Stops copying. The state can then only be recovered by Acquire.
   void Drop();
-  // Stops copying, and lets another instance take over at once.
+  // Stops copying, and lets another instance take over immediately.
   Status Release();
   // Writes the state and renews the lease. Drops the lease on failure.
   Status Save();

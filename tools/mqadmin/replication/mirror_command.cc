@@ -12,6 +12,7 @@
 #include "common/base/strings.h"
 #include "common/message/names.h"
 #include "remoting/http/metrics_server.h"
+#include "remoting/protocol/codes.h"
 #include "tools/admin/mirror/copy_format.h"
 #include "tools/admin/mirror/site_switch.h"
 #include "tools/admin/text/plural.h"
@@ -24,7 +25,7 @@ namespace {
 constexpr Duration kMirrorRoundInterval = std::chrono::seconds(2);
 constexpr Duration kMirrorReportInterval = std::chrono::seconds(10);
 // With --once, how long problems may last while nothing is copied. Longer than a lease and a failover.
-constexpr Duration kMirrorPatience = std::chrono::seconds(40);
+constexpr Duration kMirrorStallTimeout = std::chrono::seconds(40);
 
 // Serves the metrics of the last round on a thread of its own.
 class MirrorMetricsServer final {
@@ -98,7 +99,7 @@ class MirrorPrinter final {
                                  {"lost", total.counts.lost},
                                  {"rewinds", total.counts.rewinds}}));
     }
-    (void)out.Flush();  // The mirror goes on without its log.
+    (void)out.Flush();  // The mirror continues without its log.
   }
 
  private:
@@ -111,14 +112,14 @@ class MirrorPrinter final {
 };
 
 // The problem for which a single pass gives up. Waiting cures neither a denial nor a missing topic.
-Status FatalProblem(const MirrorStatus& status, bool out_of_patience) {
+Status FatalProblem(const MirrorStatus& status, bool timed_out) {
   for (const auto& [subject, problem] : status.problems) {
-    if (out_of_patience || problem.code() == StatusCode::kPermissionDenied ||
+    if (timed_out || problem.code() == StatusCode::kPermissionDenied ||
         problem.code() == StatusCode::kInvalidArgument ||
-        (problem.code() == StatusCode::kNotFound && subject.starts_with("topic ") && status.topics.empty()))
+        (problem.wire_code() == proto::ResponseCode::kTopicNotExist && !status.problems.contains("source")))
       return problem.Annotate(subject);
   }
-  if (out_of_patience && !status.active)
+  if (timed_out && !status.active)
     return {StatusCode::kAlreadyExists, "another instance is running this mirror"};
   return {};
 }
@@ -140,7 +141,7 @@ Status RunMirrorRounds(Session& session, Mirror& mirror, MirrorMetricsServer& me
                                      : Status();
       if (std::exchange(copied, status.Total().counts.messages) != copied || mirror.Settled())
         progress_at = began;
-      if (Status s = FatalProblem(status, began - progress_at > kMirrorPatience); !s.ok()) return s;
+      if (Status s = FatalProblem(status, began - progress_at > kMirrorStallTimeout); !s.ok()) return s;
     }
     printer.Update(status);
     while (clock.Monotonic() < began + kMirrorRoundInterval && !session.Interrupted() &&
