@@ -17,7 +17,7 @@ Result<ClientCredentials> ReadCredentialsFile(FileSystem& files, const std::stri
   };
   const auto text = ReadWholeFile(files, path, limits::kConfigFileBytesMax);
   if (!text.ok()) return unusable(text.status().text());
-  const auto entries = ParseProperties(*text, path);
+  const auto entries = orbitmq::ParseProperties(*text, path);
   if (!entries.ok()) return unusable(entries.status().text());
   ClientCredentials credentials;
   for (const ConfigEntry& entry : *entries) {
