@@ -295,6 +295,7 @@ def a_mistake_names_its_line_and_changes_nothing(site):
     for text, cause in (
         ("", "has no topics"),
         ("# topics:\n", "has no topics"),
+        ("topics:\n", "topics is empty"),
         (",", "one YAML document"),
         ("topics: " + "[" * 100_000, "invalid YAML"),
         (good.encode("utf-16"), "UTF-16"),

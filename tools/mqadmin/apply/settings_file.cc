@@ -112,6 +112,10 @@ class SettingsReader final {
       const auto name = std::ranges::find(names, section.key);
       if (name == names.end()) return UnknownField(section, {names.begin(), names.end()});
       kind_ = kKinds[name - names.begin()];
+      // With --prune, a truncated file would delete everything.
+      if (section.value.IsNull())
+        return file_.ErrorAt(section.line,
+                             StrCat(section.key, " is empty; write {} if there are to be none"));
       const auto objects = EntriesOf(section);
       if (!objects.ok()) return objects.status();
       auto& declared = file_.sections[kind_];
