@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Independent clusters on loopback, each with an mqadmin context, for the tests of `mqadmin mirror`."""
 
+import collections
 import json
 import pathlib
 import shutil
@@ -52,7 +53,10 @@ class Link:
         done = self.admin.call("mirror", "check", *self.words, "--json")
         report = json.loads(done.stdout)
         assert done.returncode == (0 if report.get("readyToSwitch") else 5), done
-        return {item["kind"]: item["messages"] for item in report["remaining"]}
+        counts = collections.Counter()
+        for item in report["remaining"]:
+            counts[item["kind"]] += item["messages"]
+        return dict(counts)
 
     def start(self, *more):
         """Returns the process, with a method `metric` that sums the series of one of the mirror's metrics."""
@@ -121,7 +125,7 @@ class Site:
     def master(self, group="broker-a"):
         def listed():
             with wire.Connection(self.namesrv, trust=self.trust) as connection:
-                table = connection.call(106).body.decode()
+                table = connection.call(106).body.decode().replace('"0":', "0:")
             addresses = [address for address, (name, _, _) in self._launches.items()
                          if name == group and f'0:"{address}"' in table and self.processes[address].running()]
             return addresses and addresses[0]

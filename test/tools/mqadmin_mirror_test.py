@@ -148,6 +148,60 @@ def offsets_follow_until_the_group_is_at_home(sandbox):
         assert "stop the members" in link.run("move", "-g", "moves", code=1).stderr
     until(lambda: link.admin.call("mirror", "move", *link.words, "-g", "moves").returncode == 0)
     assert b.offset("moves", "t") == 60
+    a.commit("moves", "t", 80)
+    until(lambda: b.offset("moves", "t") == 80)
+
+
+@case
+def lost_commit_is_repeated_and_a_lower_one_is_respected(sandbox):
+    a, b, link = two_sites(sandbox)
+    a.topic("t")
+    a.send("t", numbered(0, 100))
+    for group in ("lost", "own"):
+        a.create_group(group)
+    for offset in (20, 50):
+        a.commit("lost", "t", offset)
+        a.commit("own", "t", offset)
+        link.once()
+    b.commit("lost", "t", 20)
+    b.commit("own", "t", 10)
+    link.once()
+    assert (b.offset("lost", "t"), b.offset("own", "t")) == (50, 10)
+    assert link.remaining() == {"offsets": 40}
+
+
+@case
+def commits_in_a_recreated_queue_pass_no_old_copies(sandbox):
+    a, b, link = two_sites(sandbox, "t,u")
+    for topic in ("t", "u"):
+        a.topic(topic)
+        a.send(topic, numbered(0, 100))
+    a.create_group("g")
+    a.commit("g", "t", 4)
+    a.run("purgeTopic", "-c", "DefaultCluster", "-t", "u", "--yes")
+    link.once()
+    for topic, count in (("t", 50), ("u", 105)):
+        a.run("deleteTopic", "-c", "DefaultCluster", "-t", topic, "--yes")
+        a.topic(topic)
+        a.send(topic, numbered(0, count, "new"))
+    a.run("resetOffsetByTime", "-g", "g", "-t", "t", "-s", "now", "--yes")
+    assert link.remaining() == {"uncopied": 155}
+    link.once()
+    assert b.offset("g", "t") == 4 and b.bodies("t", at=100) == numbered(0, 50, "new")
+    assert b.bodies("u") == numbered(0, 105, "new")
+
+
+@case
+def topics_deleted_at_the_target_are_restored_once(sandbox):
+    a, b, link = two_sites(sandbox)
+    a.topic("t")
+    a.send("t", numbered(0, 10))
+    link.once()
+    for topic, remaining in (("t", {"uncopied": 10}), ("orbitmq-mirror-a-to-b", None)):
+        b.run("deleteTopic", "-c", "DefaultCluster", "-t", topic, "--yes")
+        assert remaining is None or link.remaining() == remaining
+        link.once()
+        assert b.bodies("t") == numbered(0, 10)
 
 
 @case
@@ -279,7 +333,7 @@ def check_counts_what_a_switch_would_leave_behind(sandbox):
                           "expType": "TAG", "exp": "*", "pollTime": 0, "order": "false"})
     assert popped.code == 0, popped
     kinds = ("uncopied", "timers", "delayed", "transactions", "retries", "in flight", "dead letters")
-    until(lambda: link.remaining() == dict.fromkeys(kinds, 1), what=link.remaining)
+    until(lambda: link.remaining() == {**dict.fromkeys(kinds, 1), "offsets": 6}, what=link.remaining)
 
 
 @case

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/admin/mirror/group_progress.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/message/names.h"
@@ -40,6 +41,34 @@ GroupProgress FetchGroupProgress(MirrorSite& source, const std::vector<MessageQu
       commits[MirrorQueueText(queue)] = offset.committed();
   }
   return progress;
+}
+
+void DropUnverifiedCommits(MirrorSite& source, const std::vector<MirrorPosition>& positions,
+                           GroupProgress& progress) {
+  std::vector<std::pair<Endpoint, proto::PullMessageRequestHeader>> calls;
+  std::vector<const MirrorPosition*> asked;
+  const auto drop = [&progress](const MirrorPosition& position) {
+    for (auto& [group, commits] : progress.by_topic[position.topic])
+      commits.erase(MirrorQueueText(position.source()));
+  };
+  for (const MirrorPosition& position : positions) {
+    if (position.next == 0 || !progress.by_topic.contains(position.topic)) continue;
+    if (const auto master = source.MasterOf(position.source_broker); master.ok()) {
+      calls.emplace_back(*master, PagePullHeader(position.source(), position.next - 1, 1));
+      asked.push_back(&position);
+    } else {
+      drop(position);
+    }
+  }
+  // In parts, because each reply may hold a large message.
+  constexpr size_t kPullsMax = 32;
+  for (size_t first = 0; first < calls.size(); first += kPullsMax) {
+    const std::vector part(calls.begin() + first, calls.begin() + std::min(calls.size(), first + kPullsMax));
+    const auto replies = source.cluster().admin().CallEach(&net::BrokerStub::Pull, part);
+    for (size_t i = 0; i < replies.size(); ++i) {
+      if (!replies[i].ok() || !IsSameSourceQueue(*asked[first + i], *replies[i])) drop(*asked[first + i]);
+    }
+  }
 }
 
 CopyMap::Consumed ConsumedAtSource(const MirrorState& state, const SourceCommits& commits) {

@@ -24,6 +24,11 @@ struct GroupProgress {
 // Reads the offsets of the applications' clustering groups on the replica groups of `queues`.
 GroupProgress FetchGroupProgress(MirrorSite& source, const std::vector<MessageQueue>& queues);
 
+// Removes the commits in those source queues that may have been recreated or rewound since `positions`,
+// because they would refer to other messages than the copies do. Call it after fetching the commits.
+void DropUnverifiedCommits(MirrorSite& source, const std::vector<MirrorPosition>& positions,
+                           GroupProgress& progress);
+
 // A copy counts as consumed if its original is. Nothing else does. The arguments must outlive the result.
 CopyMap::Consumed ConsumedAtSource(const MirrorState& state, const SourceCommits& commits);
 

@@ -14,6 +14,10 @@ namespace {
 
 constexpr Duration kDiscoveryInterval = std::chrono::seconds(6);
 
+int64_t HoursSinceEpoch(MirrorSite& site) {
+  return Millis(site.cluster().env().clock().WallMillis()) / std::chrono::hours(1);
+}
+
 std::string NewMirrorInstance(Env& env) {
   return StrCat(env.identity().host_name, "#", env.identity().pid, "#", env.clock().WallMillis());
 }
@@ -39,6 +43,16 @@ Status CheckMirrorSites(const MirrorSite& source, const MirrorSite& target) {
     if (from.ok() && to.ok() && *from == *to)
       return UsageError(
           StrCat("the source and the target are the same: both have the broker ", from->ToString()));
+  }
+  return {};
+}
+
+Status CheckSourceIsWhole(MirrorSite& source, const MirrorState& state) {
+  constexpr int64_t kRememberedHours = 24;
+  for (const auto& [name, hour] : state.source_hours) {
+    if (HoursSinceEpoch(source) - hour <= kRememberedHours &&
+        !std::ranges::contains(source.replica_groups(), name))
+      return {StatusCode::kUnavailable, StrCat(name, " is not running, and may hold uncopied messages")};
   }
   return {};
 }
@@ -93,7 +107,13 @@ Status Mirror::RunRound() {
   Note("offsets at the source", progress.failure);
   Note("offsets at the target", carrier_.Plan(progress, Held()));
   for (auto& [name, target] : targets_) {
-    if (target.held()) Note(StrCat("target ", name), target.Save());
+    if (!target.held()) continue;
+    for (const MessageQueue& queue : queues) {
+      if (source_.MasterOf(queue.broker_name).ok())
+        target.state().source_hours[queue.broker_name] = HoursSinceEpoch(source_);
+    }
+    Note("source", CheckSourceIsWhole(source_, target.state()));
+    Note(StrCat("target ", name), target.Save());
   }
   StartCopiers();
   Note("offsets at the target", carrier_.Commit());
@@ -145,9 +165,7 @@ void Mirror::Discover() {
       source_.replica_groups(), [this](const std::string& name) { return source_.MasterOf(name).ok(); });
   if (!source_is_whole)
     discovery_problems_.emplace("source", Status(StatusCode::kUnavailable, "a replica group has no master"));
-  if (source_is_whole)
-    std::erase_if(queues_,
-                  [&](const auto& entry) { return !std::ranges::binary_search(*topics, entry.first); });
+  if (source_is_whole) ForgetDeletedTopics(*topics);
   const bool holds_all = std::ranges::all_of(targets_, [this](auto& entry) {
     return entry.second.held() || (entry.second.state().queues.empty() &&
                                    target_.MasterOf(entry.first).status().code() == StatusCode::kNotFound);
@@ -164,6 +182,17 @@ void Mirror::Discover() {
     }
     if (!status.ok()) discovery_problems_.emplace(StrCat("topic ", topic), status);
   }
+}
+
+void Mirror::ForgetDeletedTopics(const std::vector<std::string>& selected) {
+  std::erase_if(queues_, [&](const auto& entry) {
+    if (std::ranges::binary_search(selected, entry.first)) return false;
+    MirrorStatus::Topic& metrics = status_.topics[entry.first];
+    metrics.counts.lost += metrics.lag;
+    source_.cluster().observer().Warn(
+        StrCat(entry.first, " was deleted at the source with a lag of ", std::exchange(metrics.lag, 0)));
+    return true;
+  });
 }
 
 void Mirror::CollectReports() {

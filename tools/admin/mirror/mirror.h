@@ -17,13 +17,17 @@ namespace orbitmq::tools {
 struct MirrorOptions {
   std::string name{};
   TopicPatterns topics{};
-  std::string target_cluster{};  // May be empty if the target's NameServers know only one.
-  int64_t bytes_per_second = 0;  // 0 means no limit.
-  std::string skipped{};         // See MirrorContext.
+  std::string target_cluster{};        // May be empty if the target's NameServers know only one.
+  int64_t bytes_per_second = 0;        // 0 means no limit.
+  std::vector<std::string> skipped{};  // See MirrorContext.
 };
 
 // Returns a usage error if the sites share a broker, or if the target's cluster is ambiguous.
 Status CheckMirrorSites(const MirrorSite& source, const MirrorSite& target);
+
+// Fails if a replica group of the source has vanished within the last day. Restarted NameServers do not know
+// that it is down, and it may hold uncopied messages.
+Status CheckSourceIsWhole(MirrorSite& source, const MirrorState& state);
 
 // Copies topics and consumer offsets from one cluster to another (docs/internals/mirror.md). Messages flow in
 // the background. Everything else happens in rounds, which the caller must run every few seconds.
@@ -48,6 +52,7 @@ class Mirror final {
   std::vector<TargetGroup*> Held();
   void AcquireTargets();
   void Discover();
+  void ForgetDeletedTopics(const std::vector<std::string>& selected);
   void CollectReports();
   void StartCopiers();
   void CommitAtSource();

@@ -10,17 +10,40 @@
 namespace orbitmq::tools {
 namespace {
 
-// Whether the group is now behind the original of the copy before `offset`, which it has consumed earlier.
-bool WasReset(const CopyRun* before, int64_t offset, const MirrorState& state, const SourceCommits& commits) {
-  if (before == nullptr || !commits.contains(before->source)) return false;
-  const auto position = state.queues.find(before->source);
-  return position != state.queues.end() && before->at.begin >= position->second.trusted_from &&
-         commits.at(before->source) < before->source_offset + offset - before->at.begin;
+// Moves an offset back over the copies whose originals the group is behind again, after a reset at the
+// source.
+int64_t OffsetAfterReset(const CopyMap& map, int64_t offset, const MirrorState& state,
+                         const SourceCommits& commits) {
+  for (const CopyRun* run = map.Find(offset - 1); run != nullptr && commits.contains(run->source);) {
+    const auto position = state.queues.find(run->source);
+    if (position == state.queues.end() || run->at.begin < position->second.trusted_from) break;
+    const int64_t consumed_end = run->at.begin + commits.at(run->source) - run->source_offset;
+    if (consumed_end > run->at.begin) return std::min(offset, consumed_end);
+    offset = run->at.begin;
+    const bool goes_further = consumed_end < offset;
+    run = map.Find(offset - 1);
+    if (run == nullptr && goes_further) return 0;
+  }
+  return offset;
+}
+
+// A broker that restarts may have lost the last commits.
+constexpr Duration kOffsetComparisonInterval = std::chrono::seconds(5);
+
+void RememberOffsets(CarriedOffsets& carried, const std::map<int32_t, int64_t>& actual) {
+  constexpr size_t kEarlierMax = 8;
+  for (const auto& [queue_id, offset] : actual) {
+    std::vector<int64_t>& earlier = carried.earlier[queue_id];
+    if (std::ranges::contains(earlier, offset)) continue;
+    if (earlier.size() >= kEarlierMax) earlier.erase(earlier.begin());
+    earlier.push_back(offset);
+  }
 }
 
 }  // namespace
 
-Status OffsetCarrier::Plan(const GroupProgress& progress, const std::vector<TargetGroup*>& targets) {
+Status OffsetCarrier::Plan(GroupProgress progress, const std::vector<TargetGroup*>& targets) {
+  VerifyCommits(progress, targets);
   deadline_ = context_.Now() + std::chrono::seconds(1);
   moves_.clear();
   Status failure;
@@ -34,48 +57,59 @@ Status OffsetCarrier::Plan(const GroupProgress& progress, const std::vector<Targ
   return failure;
 }
 
+void OffsetCarrier::VerifyCommits(GroupProgress& progress, const std::vector<TargetGroup*>& targets) {
+  std::vector<MirrorPosition> positions;
+  for (TargetGroup* target : targets) {
+    for (const auto& [key, position] : target->state().queues) {
+      const auto groups = progress.by_topic.find(position.topic);
+      if (groups != progress.by_topic.end() && groups->second != verified_[position.topic])
+        positions.push_back(position);
+    }
+  }
+  DropUnverifiedCommits(context_.source, positions, progress);
+  verified_ = progress.by_topic;
+}
+
 Status OffsetCarrier::PlanFor(const Consumer& consumer, const std::vector<TargetGroup*>& targets) {
   std::vector<Move> moves;
-  bool changes = false;
+  bool due = context_.Now() >= next_comparison_[consumer.key];
   for (TargetGroup* target : targets) {
     if (target->RangesOf(consumer.topic).empty()) continue;
     const CarriedOffsets& carried = target->state().groups[consumer.key];
     if (carried.local) return {};
     auto offsets = Translate(consumer, *target);
     if (!offsets.ok()) return offsets.status();
-    changes |= *offsets != carried.offsets || !IsConfirmed(*target, consumer.key);
+    due |= *offsets != carried.offsets;
     moves.push_back({target, consumer.topic, consumer.group, *std::move(offsets)});
   }
-  if (!changes) return {};
+  if (!due || moves.empty()) return {};
+  std::vector<Offsets> actual;
   for (const Move& move : moves) {
-    const auto local = ConsumesAt(consumer, *move.target);
-    if (!local.ok()) return local.status();
-    if (!*local) continue;
-    for (const Move& other : moves) other.target->state().groups[consumer.key] = {.local = true};
-    context_.target.cluster().observer().ReportStep(StrCat(
-        "group ", consumer.group, " consumes ", consumer.topic, " at the target, and keeps its own offsets"));
-    return {};
-  }
-  for (Move& move : moves) {
-    Offsets& recorded = move.target->state().groups[consumer.key].offsets;
-    const Offsets before = std::exchange(recorded, move.offsets);
-    if (IsConfirmed(*move.target, consumer.key)) {
-      std::erase_if(move.offsets,
-                    [&before](const auto& entry) { return std::ranges::contains(before, entry); });
-    } else if (Status s = ProvideGroup(context_.source, context_.target.cluster(), move.target->master(),
-                                       move.group);
-               !s.ok()) {
-      return s;
+    const auto found = FetchCarried(consumer, *move.target);
+    if (!found.ok()) return found.status();
+    if (!*found) {
+      for (const Move& other : moves) other.target->state().groups[consumer.key] = {.local = true};
+      context_.target.cluster().observer().ReportStep(StrCat("group ", consumer.group, " consumes ",
+                                                             consumer.topic,
+                                                             " at the target, and keeps its own offsets"));
+      return {};
     }
-    confirmed_.erase({move.target, consumer.key});
-    moves_.push_back(std::move(move));
+    actual.push_back(found->value_or(Offsets()));
+    if (!actual.back().empty()) continue;
+    const Status created =
+        ProvideGroup(context_.source, context_.target.cluster(), move.target->master(), move.group);
+    if (!created.ok()) return created;
   }
+  for (size_t i = 0; i < moves.size(); ++i) {
+    CarriedOffsets& carried = moves[i].target->state().groups[consumer.key];
+    RememberOffsets(carried, actual[i]);
+    carried.offsets = moves[i].offsets;
+    std::erase_if(moves[i].offsets,
+                  [&](const auto& entry) { return std::ranges::contains(actual[i], entry); });
+    moves_.push_back(std::move(moves[i]));
+  }
+  next_comparison_[consumer.key] = context_.Now() + kOffsetComparisonInterval;
   return {};
-}
-
-bool OffsetCarrier::IsConfirmed(const TargetGroup& target, const std::string& key) const {
-  const auto found = confirmed_.find({&target, key});
-  return found != confirmed_.end() && found->second == target.fence();
 }
 
 // Covers every queue of the topic, because a consumer may start at the end of one in which it has no offset.
@@ -85,9 +119,7 @@ Result<OffsetCarrier::Offsets> OffsetCarrier::Translate(const Consumer& consumer
   for (const auto& [queue_id, range] : target.RangesOf(consumer.topic)) {
     CopyMap& map = target.MapOf(consumer.topic, queue_id);
     int64_t& offset = offsets[queue_id];
-    // Start again if the target's topic was recreated, or the group was reset at the source.
-    if (offset > range.end || WasReset(map.Find(offset - 1), offset, target.state(), consumer.commits))
-      offset = 0;
+    offset = offset > range.end ? 0 : OffsetAfterReset(map, offset, target.state(), consumer.commits);
     const ServedQueue queue{{.topic = consumer.topic, .queue_id = queue_id}, target.master()};
     const auto next = map.FirstUnconsumed(context_.target.cluster(), queue,
                                           {std::max(offset, range.begin), range.end}, consumed, deadline_);
@@ -97,10 +129,12 @@ Result<OffsetCarrier::Offsets> OffsetCarrier::Translate(const Consumer& consumer
   return offsets;
 }
 
-Result<bool> OffsetCarrier::ConsumesAt(const Consumer& consumer, TargetGroup& target) {
+Result<std::optional<OffsetCarrier::Offsets>> OffsetCarrier::FetchCarried(const Consumer& consumer,
+                                                                          TargetGroup& target) {
   Cluster& cluster = context_.target.cluster();
   const auto has_members = HasMembersAt(cluster, target.master(), consumer.group, consumer.topic);
-  if (!has_members.ok() || *has_members) return has_members;
+  if (!has_members.ok()) return has_members.status();
+  if (*has_members) return std::optional<Offsets>();
   std::vector<std::pair<Endpoint, proto::QueryConsumerOffsetRequestHeader>> calls;
   const QueueRanges& ranges = target.RangesOf(consumer.topic);
   for (const auto& [queue_id, range] : ranges) {
@@ -111,16 +145,21 @@ Result<bool> OffsetCarrier::ConsumesAt(const Consumer& consumer, TargetGroup& ta
                       .set_zero_if_not_found = false}});
   }
   const auto committed = cluster.admin().CallEach(&net::BrokerStub::QueryConsumerOffset, calls);
-  Offsets recorded = target.state().groups[consumer.key].offsets;
+  CarriedOffsets carried = target.state().groups[consumer.key];
+  Offsets actual;
   for (size_t i = 0; i < calls.size(); ++i) {
     if (!committed[i].ok()) return committed[i].status();
     const int32_t queue_id = calls[i].second.queue_id;
     const int64_t offset = committed[i]->value_or(-1);
-    if (offset > std::max(recorded[queue_id], ranges.at(queue_id).begin)) return true;
-    // A lower offset is an operator's reset, unless the mirror's own commit may have been lost.
-    if (offset >= 0 && offset < recorded[queue_id] && IsConfirmed(target, consumer.key)) return true;
+    if (offset < 0) continue;
+    actual[queue_id] = offset;
+    // Brokers set an offset at the start of a queue by themselves.
+    const bool at_start = offset <= ranges.at(queue_id).begin && carried.offsets[queue_id] <= offset;
+    if (!at_start && offset != carried.offsets[queue_id] &&
+        !std::ranges::contains(carried.earlier[queue_id], offset))
+      return std::optional<Offsets>();
   }
-  return false;
+  return std::optional(std::move(actual));
 }
 
 Status OffsetCarrier::Commit() {
@@ -139,9 +178,9 @@ Status OffsetCarrier::Commit() {
     const auto end = result + std::ssize(move.offsets);
     const auto failed =
         std::find_if(std::exchange(result, end), end, [](const auto& one) { return !one.ok(); });
-    if (failed == end) {
-      confirmed_[{move.target, key}] = move.target->fence();
-    } else if (failed->status().code() == StatusCode::kFailedPrecondition) {
+    if (failed == end) continue;
+    next_comparison_.erase(key);
+    if (failed->status().code() == StatusCode::kFailedPrecondition) {
       move.target->state().groups[key] = {.local = true};  // An operator has reset the group at the target.
     } else if (failure.ok()) {
       failure = failed->status().Annotate(StrCat("group ", move.group));

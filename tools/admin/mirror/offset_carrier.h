@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,7 +14,7 @@
 namespace orbitmq::tools {
 
 // Moves the target offsets of consumer groups past the copies whose originals they have consumed, until they
-// consume at the target themselves. Each offset is saved in the state before it is set, so any higher offset
+// consume at the target themselves. Each offset is saved in the state before it is set, so any other offset
 // at the target is the group's own.
 // Threads: the thread of the clusters. Every method blocks.
 class OffsetCarrier final {
@@ -22,7 +23,7 @@ class OffsetCarrier final {
 
   // Records the next offsets in the states of `targets`, which must be held. Returns the first failure, after
   // doing the rest.
-  Status Plan(const GroupProgress& progress, const std::vector<TargetGroup*>& targets);
+  Status Plan(GroupProgress progress, const std::vector<TargetGroup*>& targets);
   // Sets the planned offsets on the replica groups that are still held. Save their states first.
   Status Commit();
   // Whether the last Plan has run out of time.
@@ -44,16 +45,18 @@ class OffsetCarrier final {
   };
 
   Status PlanFor(const Consumer& consumer, const std::vector<TargetGroup*>& targets);
-  bool IsConfirmed(const TargetGroup& target, const std::string& key) const;
+  void VerifyCommits(GroupProgress& progress, const std::vector<TargetGroup*>& targets);
   Result<Offsets> Translate(const Consumer& consumer, TargetGroup& target);
-  Result<bool> ConsumesAt(const Consumer& consumer, TargetGroup& target);
+  // The group's offsets at the target, or nullopt if it consumes there itself.
+  Result<std::optional<Offsets>> FetchCarried(const Consumer& consumer, TargetGroup& target);
 
   const MirrorContext& context_;
   MonoTime deadline_{};
   bool behind_ = false;
   std::vector<Move> moves_;
-  // The groups whose recorded offsets are known to be set, with the fence at which that was so.
-  std::map<std::pair<const TargetGroup*, std::string>, int64_t> confirmed_;
+  decltype(GroupProgress::by_topic) verified_;  // The commits of the last Plan.
+  // When to compare a group's offsets with the target's again, even if they have not changed.
+  std::map<std::string, MonoTime> next_comparison_;
 };
 
 }  // namespace orbitmq::tools

@@ -22,9 +22,15 @@ Status QueueAssignment::Assign(const TopicQueues& source, Result<TopicQueues> ta
   const std::string& topic = source.readable.front().topic;
   auto assigned = Assigned(topic);
   const auto is_new = [&assigned](const MessageQueue& queue) { return !assigned.contains(queue); };
-  // A topic that was there before the mirror keeps its queues, unless the source gains some.
-  const bool has_grown = !assigned.empty() && std::ranges::any_of(source.readable, is_new);
-  if (target.ok() ? has_grown && target->ring.size() < source.readable.size()
+  // A topic that was there before the mirror keeps its queues, unless the source gains some, or it loses one
+  // that the mirror writes to.
+  const auto is_removed = [&target](const auto& entry) {
+    return !target->ring.empty() && !std::ranges::contains(target->ring, entry.second);
+  };
+  const bool must_grow =
+      target.ok() && !assigned.empty() &&
+      (std::ranges::any_of(source.readable, is_new) || std::ranges::any_of(assigned, is_removed));
+  if (target.ok() ? must_grow && target->ring.size() < source.readable.size()
                   : target.status().code() == StatusCode::kNotFound)
     target = ProvideTargetQueues(context_.source, context_.target, source.readable);
   if (!target.ok()) return target.status().Annotate("target");
@@ -55,8 +61,10 @@ Status QueueAssignment::AddPosition(const MessageQueue& from, const MessageQueue
   if (!origin.ok()) return origin.status();
   TargetGroup& target = targets_.at(to.broker_name);
   AdminConnection& source = context_.source.cluster().admin();
-  auto next = source.Call(&net::BrokerStub::GetMinOffset, *origin, from.topic, from.queue_id);
-  if (!next.ok()) return next.status();
+  const auto begin = source.Call(&net::BrokerStub::GetMinOffset, *origin, from.topic, from.queue_id);
+  if (!begin.ok()) return begin.status();
+  MirrorPosition position{from.topic,  from.broker_name, from.queue_id,
+                          to.queue_id, *begin,           MirrorPosition::kGone};
   // The mirror has been stopped for longer than the target keeps messages. Its offset at the source has
   // advanced only past acknowledged copies, and does not expire.
   if (target.state_expired()) {
@@ -66,17 +74,26 @@ Status QueueAssignment::AddPosition(const MessageQueue& from, const MessageQueue
                                                         .set_zero_if_not_found = false};
     const auto committed = source.Call(&net::BrokerStub::QueryConsumerOffset, *origin, query);
     if (!committed.ok()) return committed.status();
-    next = committed->value_or(*next);
+    position.next = committed->value_or(*begin);
+    if (position.next > *begin) position.last_stored_ms = 0;
   }
   const auto end = context_.target.cluster().admin().Call(&net::BrokerStub::GetMaxOffset, target.master(),
                                                           to.topic, to.queue_id);
   if (!end.ok()) return end.status();
-  target.state().queues[MirrorQueueText(from)] = {.topic = from.topic,
-                                                  .source_broker = from.broker_name,
-                                                  .source_queue = from.queue_id,
-                                                  .target_queue = to.queue_id,
-                                                  .next = *next,
-                                                  .scan_from = *end};
+  position.scan_from = *end;
+  // If the state has been deleted, the newest copy still tells where to continue.
+  constexpr int64_t kSearchedMessages = 256;
+  const Status searched = ForEachStoredMessage(
+      context_.target.cluster(), {to, target.master()},
+      {std::max<int64_t>(*end - kSearchedMessages, 0), *end}, [&](const MessageView& stored) {
+        const auto hop = LastHopBy(context_.name, stored);
+        if (!hop || hop->broker_name != from.broker_name || hop->queue_id != from.queue_id) return;
+        if (target.state_expired() && hop->offset < position.next - 1) return;
+        position.next = hop->offset + 1;
+        position.last_stored_ms = hop->stored_ms;
+      });
+  if (!searched.ok()) return searched;
+  target.state().queues[MirrorQueueText(from)] = std::move(position);
   return {};
 }
 

@@ -169,11 +169,13 @@ Async<Done> QueueCopier::Step() {
                      StrCat("the source ends at offset ", available_.end, ", before the position ", at.next));
   }
   past_end_since_.reset();
-  const bool skips =
-      at.next < available_.end && context_.skipped == StrCat(MirrorQueueText(source_), "/", at.next);
-  if (skips || at.next < available_.begin) {
-    const int64_t next = skips ? at.next + 1 : available_.begin;
-    Pass(next, 0, next - at.next);
+  if (at.next < available_.begin) {
+    Pass(available_.begin, MirrorPosition::kGone, available_.begin - at.next);
+    co_return Done{};
+  }
+  if (at.next < available_.end &&
+      std::ranges::contains(context_.skipped, StrCat(MirrorQueueText(source_), "/", at.next))) {
+    Pass(at.next + 1, 0, 1);
     co_return Done{};
   }
   // Reads the last copied message again, which shows whether the offsets still mean the same messages.

@@ -26,7 +26,7 @@ struct MirrorContext {
   MirrorSite& target;
   Executor& loop;
   std::shared_ptr<CopyBudget> budget;
-  std::string skipped{};  // The message that the operator has abandoned, as "topic/broker/queue/offset".
+  std::vector<std::string> skipped{};  // The messages to leave out, as "topic/broker/queue/offset".
 
   MonoTime Now() const { return source.cluster().env().clock().Monotonic(); }
 };

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -41,7 +42,10 @@ Status SwitchView::Read(const MirrorOptions& options) {
   }
   progress = FetchGroupProgress(source, queues);
   if (!progress.failure.ok()) return progress.failure.Annotate("source");
-  return ReadStates(options.name).Annotate("target");
+  if (Status s = ReadStates(options.name); !s.ok()) return s.Annotate("target");
+  for (const auto& [name, state] : states)
+    DropUnverifiedCommits(source, {std::from_range, std::views::values(state.queues)}, progress);
+  return {};
 }
 
 Status SwitchView::ReadStates(const std::string& mirror) {
@@ -90,15 +94,19 @@ Result<int64_t> CountUncopied(SwitchView& view, const MessageQueue& queue) {
   if (!begin.ok() || !end.ok()) return begin.ok() ? end : begin;
   for (const auto& [name, state] : view.states) {
     const auto found = state.queues.find(MirrorQueueText(queue));
-    if (found == state.queues.end() || found->second.next > *end) continue;
+    if (found == state.queues.end()) continue;
     const MirrorPosition& position = found->second;
-    if (position.next <= *begin || position.last_stored_ms == 0)
-      return *end - std::max(*begin, position.next);
-    // The position means nothing if the queue has been recreated since.
-    const auto last = ReadQueuePage(view.source.cluster(), *served, position.next - 1, 1);
+    // The position means nothing if the queue has been recreated since, at either site.
+    const auto copies = FetchQueueRanges(view.target.cluster(), *view.target.MasterOf(name), queue.topic);
+    if (!copies.ok()) return copies.status();
+    if (!copies->contains(position.target_queue) ||
+        copies->at(position.target_queue).end < position.scan_from)
+      continue;
+    if (position.next == 0) return *end;
+    const auto last =
+        admin.Call(&net::BrokerStub::Pull, served->broker, PagePullHeader(queue, position.next - 1, 1));
     if (!last.ok()) return last.status();
-    if (last->messages.empty() || ToEpochMillis(last->messages.front().store_time) == position.last_stored_ms)
-      return *end - position.next;
+    if (IsSameSourceQueue(position, *last)) return std::max<int64_t>(*end - position.next, 0);
   }
   return *end - *begin;
 }
@@ -176,7 +184,69 @@ Result<MovedOffset> PlanGroupMove(SwitchView& view, const GroupAtQueue& at) {
     after = map.FirstUnconsumed(target, at.queue, {*after, at.range.end}, consumed, kNever);
     if (!after.ok()) return after.status();
   }
-  return MovedOffset{queue, before, *after, at.range.end};
+  return MovedOffset{queue, committed->has_value() ? std::optional(before) : std::nullopt, *after,
+                     at.range.end};
+}
+
+// kFailedPrecondition if the group has members at the target.
+Result<std::vector<MovedOffset>> PlanTopicMove(SwitchView& view, const std::string& mirror,
+                                               const std::string& topic, const std::string& group) {
+  Cluster& target = view.target.cluster();
+  std::vector<MovedOffset> moved;
+  for (const auto& [name, state] : view.states) {
+    const Endpoint master = *view.target.MasterOf(name);
+    const auto has_members = HasMembersAt(target, master, group, topic);
+    if (!has_members.ok()) return has_members.status();
+    if (*has_members)
+      return Status(StatusCode::kFailedPrecondition,
+                    StrCat("stop the members of ", group, " at the target first"));
+    const auto ranges = FetchQueueRanges(target, master, topic);
+    if (!ranges.ok()) return ranges.status();
+    for (const auto& [queue_id, range] : *ranges) {
+      auto planned = PlanGroupMove(view, {mirror,
+                                          group,
+                                          view.progress.by_topic.at(topic).at(group),
+                                          state,
+                                          {{topic, name, queue_id}, master},
+                                          range});
+      if (!planned.ok()) return planned.status();
+      moved.push_back(*std::move(planned));
+    }
+  }
+  return moved;
+}
+
+// Counts the messages that a group would repeat at the target, or skip because it has no offset there.
+Status AddGroupsBehind(SwitchView& view, const std::string& mirror, DrainStatus& status) {
+  for (const auto& [topic, groups] : view.progress.by_topic) {
+    for (const auto& [group, commits] : groups) {
+      const auto moves = PlanTopicMove(view, mirror, topic, group);
+      if (moves.status().code() == StatusCode::kFailedPrecondition) continue;
+      if (!moves.ok()) return moves.status();
+      int64_t count = 0;
+      for (const MovedOffset& move : *moves) count += move.before ? move.after - *move.before : move.end;
+      if (count > 0) status.items.push_back({"offsets", topic, group, count});
+    }
+  }
+  return {};
+}
+
+// Lets the mirror carry the offsets again. A running one finds the record, and reads its state again.
+Status HandBack(StateLog log, const std::string& group, const std::vector<MovedOffset>& moved) {
+  constexpr int kAttempts = 5;
+  Status status;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    auto tail = log.Read(StateLog::Extent::kState);
+    if (!tail.ok()) return tail.status();
+    for (const MovedOffset& offset : moved) {
+      CarriedOffsets& carried = tail->state.groups[StrCat(offset.queue.topic, "@", group)];
+      carried.local = false;
+      carried.offsets[offset.queue.queue_id] = offset.after;
+    }
+    status = log.Append(tail->owner, tail->state);
+    if (status.code() != StatusCode::kFailedPrecondition) break;
+  }
+  return status;
 }
 
 Status SetMovedOffsets(SwitchView& view, const std::string& group, const std::vector<MovedOffset>& moved) {
@@ -211,6 +281,10 @@ Result<DrainStatus> InspectSwitch(Cluster& source, Cluster& target, const Mirror
   }
   for (const auto& [topic, count] : uncopied)
     status.items.push_back({.kind = "uncopied", .topic = topic, .count = count});
+  if (Status added = AddGroupsBehind(view, options.name, status); !added.ok())
+    return added.Annotate("target");
+  if (Status whole = CheckSourceIsWhole(view.source, view.states.begin()->second); !whole.ok())
+    status.obstacles.emplace_back(whole.text());
   return status;
 }
 
@@ -221,27 +295,21 @@ Result<std::vector<MovedOffset>> MoveGroupToTarget(Cluster& source, Cluster& tar
   std::vector<MovedOffset> moved;
   for (const auto& [topic, groups] : view.progress.by_topic) {
     if (!groups.contains(group)) continue;
-    for (const auto& [name, state] : view.states) {
-      const Endpoint master = *view.target.MasterOf(name);
-      const auto has_members = HasMembersAt(target, master, group, topic);
-      if (!has_members.ok()) return has_members.status();
-      if (*has_members)
-        return Status(StatusCode::kFailedPrecondition,
-                      StrCat("stop the members of ", group, " at the target first"));
-      const auto ranges = FetchQueueRanges(target, master, topic);
-      if (!ranges.ok()) return ranges.status();
-      for (const auto& [queue_id, range] : *ranges) {
-        auto planned = PlanGroupMove(
-            view, {options.name, group, groups.at(group), state, {{topic, name, queue_id}, master}, range});
-        if (!planned.ok()) return planned.status();
-        moved.push_back(*std::move(planned));
-      }
-    }
+    const auto planned = PlanTopicMove(view, options.name, topic, group);
+    if (!planned.ok()) return planned;
+    moved.append_range(*planned);
   }
   if (moved.empty())
     return Status(StatusCode::kNotFound,
                   StrCat("group ", group, " has no offsets in the mirrored topics at the source"));
-  if (Status set = target.dry_run() ? Status() : SetMovedOffsets(view, group, moved); !set.ok()) return set;
+  if (target.dry_run()) return moved;
+  if (Status set = SetMovedOffsets(view, group, moved); !set.ok()) return set;
+  for (const auto& [name, state] : view.states) {
+    std::vector<MovedOffset> there = moved;
+    std::erase_if(there, [&](const MovedOffset& offset) { return offset.queue.broker_name != name; });
+    if (Status s = HandBack({target, *view.target.MasterOf(name), options.name}, group, there); !s.ok())
+      return s;
+  }
   return moved;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,17 +13,18 @@
 
 namespace orbitmq::tools {
 
-// What a switch would leave behind at the source: "uncopied" messages, and the kinds of DrainItem that
-// concern the mirror's topics and their groups.
+// What a switch would leave behind at the source: "uncopied" messages, "offsets" that are behind, and the
+// kinds of DrainItem that concern the mirror's topics and their groups.
 Result<DrainStatus> InspectSwitch(Cluster& source, Cluster& target, const MirrorOptions& options);
 
 struct MovedOffset {
   MessageQueue queue{};  // At the target.
-  int64_t before = 0;
+  std::optional<int64_t> before{};
   int64_t after = 0;
   int64_t end = 0;
 };
-// Moves a group's offsets at the target past what it has consumed at the source, even if it has its own
+// Hands a group back to the mirror.
+// Moves its offsets at the target past what it has consumed at the source, even if it has its own
 // offsets there. That includes the target's own messages if it has consumed their copies. Fails if the group
 // has members at the target.
 Result<std::vector<MovedOffset>> MoveGroupToTarget(Cluster& source, Cluster& target,

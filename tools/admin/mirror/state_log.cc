@@ -37,6 +37,16 @@ Result<MirrorState> DecodeMirrorState(std::string_view body) {
 
 }  // namespace
 
+bool IsSameSourceQueue(const MirrorPosition& position, const net::PullReply& before_next) {
+  if (before_next.header.max_offset < position.next) return false;
+  QueuePage page{.next = position.next - 1};
+  if (position.last_stored_ms == 0 || !ExtendPage(page, before_next).ok() || page.messages.empty())
+    return true;
+  const MessageView& last = page.messages.front();
+  return last.queue_offset.value >= position.next ||
+         ToEpochMillis(last.store_time) == position.last_stored_ms;
+}
+
 StateLog::StateLog(Cluster& cluster, Endpoint master, std::string_view mirror)
     : cluster_(cluster), master_(std::move(master)), topic_(MirrorObjectName(mirror)) {}
 

@@ -8,18 +8,20 @@
 
 #include "orbitmq/message_queue.h"
 #include "remoting/protocol/field_table.h"
+#include "remoting/stubs/broker_stub.h"
 #include "tools/admin/client/cluster.h"
 
 namespace orbitmq::tools {
 
 // How far one source queue has been copied.
 struct MirrorPosition {
+  static constexpr int64_t kGone = -1;
   std::string topic{};
   std::string source_broker{};
   int32_t source_queue = 0;
   int32_t target_queue = 0;
   int64_t next = 0;            // The first source offset that is not known to be copied.
-  int64_t last_stored_ms = 0;  // The store time of the message before it, or 0 if that is unknown.
+  int64_t last_stored_ms = 0;  // The store time of the message before it, kGone, or 0 if it is unknown.
   int64_t scan_from = 0;       // Copies from `next` on can only be at this target offset or later.
   int64_t trusted_from = 0;    // Copies before this target offset predate a rewind of the source.
   ORBITMQ_FIELDS(MirrorPosition, ORBITMQ_REQUIRED(topic), ORBITMQ_REQUIRED(source_broker),
@@ -30,18 +32,27 @@ struct MirrorPosition {
   MessageQueue source() const { return {topic, source_broker, source_queue}; }
 };
 
+// Whether the source queue is still the one that was copied, judging by a pull of the message before `next`.
+bool IsSameSourceQueue(const MirrorPosition& position, const net::PullReply& before_next);
+
 // The offsets that the mirror has set, or is about to set, for one group in one topic.
 struct CarriedOffsets {
   std::map<int32_t, int64_t> offsets{};  // By target queue.
-  bool local = false;                    // The group consumes the topic at the target, and is left alone.
-  ORBITMQ_FIELDS(CarriedOffsets, ORBITMQ_OPTIONAL(offsets), ORBITMQ_OPTIONAL(local))
+  // The last few before them, to which a broker can fall back in a crash.
+  std::map<int32_t, std::vector<int64_t>> earlier{};
+  bool local = false;  // The group consumes the topic at the target, and is left alone.
+  ORBITMQ_FIELDS(CarriedOffsets, ORBITMQ_OPTIONAL(offsets), ORBITMQ_OPTIONAL(earlier),
+                 ORBITMQ_OPTIONAL(local))
 };
 
 // Everything that a mirror remembers about one replica group of the target.
 struct MirrorState {
   std::map<std::string, MirrorPosition> queues{};  // By MirrorQueueText of the source queue.
   std::map<std::string, CarriedOffsets> groups{};  // By "topic@group".
-  ORBITMQ_FIELDS(MirrorState, ORBITMQ_OPTIONAL(queues), ORBITMQ_OPTIONAL(groups))
+  // When the NameServers last listed each replica group of the source, in hours since the epoch.
+  std::map<std::string, int64_t> source_hours{};
+  ORBITMQ_FIELDS(MirrorState, ORBITMQ_OPTIONAL(queues), ORBITMQ_OPTIONAL(groups),
+                 ORBITMQ_OPTIONAL(source_hours))
 };
 
 // A mirror's state topic on one master. It shares the commit log with the copies, so a failover that loses

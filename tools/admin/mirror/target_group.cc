@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/strings.h"
 #include "remoting/protocol/codes.h"
 #include "tools/admin/mirror/copy_format.h"
 
@@ -75,13 +76,21 @@ Status TargetGroup::RecoverPositions() {
     const auto fetched = FetchQueueRanges(cluster, master(), topic);
     if (!fetched.ok()) return fetched.status();
     QueueRanges ranges = *fetched;
+    const auto has_shrunk = [&ranges](const auto& queue) {
+      const auto range = ranges.find(queue.first);
+      return range != ranges.end() &&
+             std::ranges::any_of(queue.second, [&range](const MirrorPosition* position) {
+               return position->scan_from > range->second.end;
+             });
+    };
+    if (ranges.empty() || std::ranges::any_of(queues, has_shrunk)) {
+      ForgetTopic(topic);
+      continue;
+    }
     for (const auto& [queue_id, positions] : queues) {
       OffsetSpan unknown{ranges[queue_id].end, ranges[queue_id].end};
-      for (MirrorPosition* position : positions) {
-        // The target's topic has been recreated.
-        if (position->scan_from > unknown.end) position->scan_from = position->trusted_from = 0;
+      for (const MirrorPosition* position : positions)
         unknown.begin = std::min(unknown.begin, position->scan_from);
-      }
       const Status scanned = ForEachStoredMessage(cluster, {{topic, name_, queue_id}, master()}, unknown,
                                                   [this](const MessageView& stored) { Recover(stored); });
       if (!scanned.ok()) return scanned;
@@ -91,6 +100,14 @@ Status TargetGroup::RecoverPositions() {
     if (Status renewed = Save(); !renewed.ok()) return renewed;
   }
   return {};
+}
+
+void TargetGroup::ForgetTopic(const std::string& topic) {
+  context_.target.cluster().observer().Warn(
+      StrCat(topic, " was deleted at the target's ", name_, "; copying it again"));
+  std::erase_if(state_.queues, [&topic](const auto& entry) { return entry.second.topic == topic; });
+  std::erase_if(state_.groups, [&topic](const auto& entry) { return entry.first.starts_with(topic + "@"); });
+  state_expired_ = false;
 }
 
 void TargetGroup::Recover(const MessageView& stored) {
@@ -163,9 +180,11 @@ std::vector<QueueCopier::Report> TargetGroup::Collect() {
     const std::string& topic = state_.queues.at(key).topic;
     if (ranges_.try_emplace(topic).second) calls.emplace_back(master(), topic);
   }
+  std::set<std::string> deleted;
   const auto stats = context_.target.cluster().admin().CallEach(&net::AdminStub::GetTopicStats, calls);
   for (size_t i = 0; i < calls.size(); ++i) {
     if (auto ranges = QueueRangesOf(stats[i]); ranges.ok()) ranges_[calls[i].second] = *std::move(ranges);
+    if (stats[i].status().wire_code() == proto::ResponseCode::kTopicNotExist) deleted.insert(calls[i].second);
   }
   std::vector<QueueCopier::Report> reports;
   for (const auto& [key, copier] : copiers_) {
@@ -174,6 +193,7 @@ std::vector<QueueCopier::Report> TargetGroup::Collect() {
     const auto range = ranges.find(position.target_queue);
     QueueCopier::Report report = copier->TakeReport(range == ranges.end() ? 0 : range->second.end);
     position = report.position;
+    report.stopped |= deleted.contains(position.topic);
     for (CopyRun& run : std::exchange(report.runs, {}))
       MapOf(position.topic, position.target_queue).Add(std::move(run));
     reports.push_back(std::move(report));

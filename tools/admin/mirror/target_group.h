@@ -47,7 +47,6 @@ class TargetGroup final {
   MirrorState& state() { return state_; }
 
   // The following require held().
-  int64_t fence() const { return fence_; }
   bool IsCopying(const std::string& key) const { return copiers_.contains(key); }
   bool state_expired() const { return state_expired_; }
   const Endpoint& master() const { return log_->master(); }
@@ -65,6 +64,7 @@ class TargetGroup final {
   Status Claim();
   Status RecoverPositions();
   void Recover(const MessageView& stored);
+  void ForgetTopic(const std::string& topic);
 
   const MirrorContext& context_;
   const std::string name_;

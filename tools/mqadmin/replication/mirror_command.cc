@@ -185,7 +185,7 @@ Status RunMirrorCheck(Session& session, Cluster& source, const MirrorOptions& op
   }
   for (const std::string& obstacle : status->obstacles) out.Line(obstacle);
   out.Field("readyToSwitch", status->clear(),
-            status->clear() ? "the target has everything" : "a switch would leave messages behind");
+            status->clear() ? "the target has everything" : "not ready to switch");
   if (!status->clear()) session.ReportNegativeResult();
   return {};
 }
@@ -199,7 +199,8 @@ Status RunMirrorMove(Session& session, Cluster& source, const MirrorOptions& opt
   if (!moved.ok()) return moved.status();
   session.out().TableHeader(kOffsets);
   for (const auto& [queue, before, after, end] : *moved)
-    session.out().Row(kOffsets, {queue.topic, queue.broker_name, queue.queue_id, before, after, end - after});
+    session.out().Row(kOffsets, {queue.topic, queue.broker_name, queue.queue_id,
+                                 before ? Cell(*before) : Cell::Null(), after, end - after});
   return {};
 }
 
@@ -219,10 +220,14 @@ Result<MirrorOptions> ReadMirrorOptions(const Arguments& args) {
   const int64_t kib_per_second = args.Number("max-rate", 0);
   if (args.Has("max-rate") && kib_per_second < 1)
     return UsageError("--max-rate must be at least 1 (KiB per second)");
-  const std::string skipped = args.Text("skip");
-  if (const auto parts = Split(skipped, '/');
-      args.Has("skip") && (parts.size() != 4 || !ParseInt<int32_t>(parts[2]) || !ParseInt<int64_t>(parts[3])))
-    return UsageError("--skip must be TOPIC/BROKER/QUEUE/OFFSET, as the mirror has printed it");
+  const std::string skip_list = args.Text("skip");
+  std::vector<std::string> skipped;
+  for (const std::string_view message :
+       args.Has("skip") ? Split(skip_list, ',') : std::vector<std::string_view>()) {
+    const auto parts = Split(skipped.emplace_back(Trim(message)), '/');
+    if (parts.size() != 4 || !ParseInt<int32_t>(parts[2]) || !ParseInt<int64_t>(parts[3]))
+      return UsageError("--skip must be TOPIC/BROKER/QUEUE/OFFSET, as the mirror has printed it");
+  }
   auto topics = ParseTopicPatterns(args.Text("topics"));
   if (!topics.ok()) return topics.status();
   return MirrorOptions{words[1], *std::move(topics), args.Text("clusterName"), kib_per_second * 1024,
@@ -269,7 +274,7 @@ constexpr CliOption kMirrorOptions[] = {
     {"", "max-rate", ValueKind::kInt, Need::kOptional, "run: copy at most this many KiB per second"},
     {"", "metrics", ValueKind::kAddress, Need::kOptional, "run: serve Prometheus metrics at this address"},
     {"", "skip", ValueKind::kText, Need::kOptional,
-     "run: give up one message, named TOPIC/BROKER/QUEUE/OFFSET"},
+     "run: comma-separated messages to leave out, as TOPIC/BROKER/QUEUE/OFFSET"},
     {"g", "group", ValueKind::kGroup, Need::kOptional,
      "move: the consumer group whose offsets to set at the target"}};
 constexpr WordSpec kMirrorWords[] = {{ValueKind::kChoice, "run|check|move"}, {ValueKind::kText}};
