@@ -54,7 +54,7 @@ else()
   orbitmq_script_test(NAME timers_smoke LABEL bench-smoke TARGETS mqbroker mqperf
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/timers.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
-  orbitmq_script_test(NAME mirror_smoke LABEL bench-smoke TARGETS mqbroker mqnamesrv mqadmin
+  orbitmq_script_test(NAME mirror_smoke LABEL bench-smoke TARGETS mqbroker mqnamesrv mqadmin sdk_load
     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/mirror.py"
             --build "${PROJECT_BINARY_DIR}" --smoke)
 endif()

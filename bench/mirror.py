@@ -27,6 +27,7 @@ from harness import Sandbox, free_ports
 from harness.sites import Admin, Link, Site
 
 QUEUES = 8
+COUNTS = {100: 2_000_000, 1024: 600_000}  # By body size.
 
 
 class Relay:
@@ -52,19 +53,28 @@ class Relay:
             self.loop.call_later(self.delay, writer.close)
 
 
-def produce(site: Site, topic: str, size: int, seconds: int) -> float:
-    """Returns the messages per second of one SDK producer that never waits for an acknowledgement."""
+def produce(programs: pathlib.Path, site: Site, topic: str, size: int, count: int) -> float:
+    """Returns the messages per second of one asynchronous SDK producer with default options."""
     site.topic(topic, QUEUES)
-    began = time.monotonic()
-    site.run("bench", "-t", topic, "-s", size, "-f", 8192, "-d", seconds)
-    return stored(site, topic) / (time.monotonic() - began)
+    load = site.sandbox.start(programs / "sdk_load", site.namesrv)
+
+    def run(command: str) -> float:
+        began = time.monotonic()
+        print(command, file=load.stdin, flush=True)
+        load.wait_for("^done")
+        return time.monotonic() - began
+
+    run(f"producer {topic} {size} random plain 0")
+    rate = count / run(f"send 600000 {count}")
+    run("close")
+    return rate
 
 
 def stored(site: Site, topic: str) -> int:
     return sum(site.end(topic, queue) for queue in range(QUEUES))
 
 
-def one_round(programs: pathlib.Path, size: int, seconds: int, round_trip_ms: int) -> dict[str, float]:
+def one_round(programs: pathlib.Path, size: int, count: int, round_trip_ms: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as workdir:
         sandbox = Sandbox(workdir, (programs / "mqnamesrv", programs / "mqbroker", None))
         try:
@@ -72,8 +82,8 @@ def one_round(programs: pathlib.Path, size: int, seconds: int, round_trip_ms: in
             relay.upstream = free_ports(1)
             source = Site(admin, "source", port=relay.upstream, settings=[f"advertisedPort={relay.port}"])
             target = Site(admin, "target")
-            local = produce(target, "local", size, seconds)
-            produce(source, "mirrored", size, 2 * seconds)
+            local = produce(programs, target, "local", size, count)
+            produce(programs, source, "mirrored", size, count)
             relay.delay = round_trip_ms / 2000
             words = Link(admin, "source", "target", "mirrored").words
             began = time.monotonic()
@@ -99,9 +109,8 @@ def main() -> None:
     parser.add_argument("--round-trip-ms", type=int, default=50)
     parser.add_argument("--smoke", action="store_true", help="one short round; prints `N passed, N failed`")
     options = parser.parse_args()
-    seconds = 1 if options.smoke else 3
-    for size in (1024,) if options.smoke else (100, 1024):
-        rounds = [one_round(options.build.resolve() / "bin", size, seconds, options.round_trip_ms)
+    for size, count in {1024: 10_000}.items() if options.smoke else COUNTS.items():
+        rounds = [one_round(options.build.resolve() / "bin", size, count, options.round_trip_ms)
                   for _ in range(1 if options.smoke else options.rounds)]
         for name in rounds[0]:
             values = [result[name] for result in rounds]
