@@ -91,9 +91,11 @@ def equal_ids_and_priorities_stay_in_their_queue(sandbox):
     pairs = {"UNIQ_KEY": "order-1", "_SYS_MSG_PRIORITY_": "3"}
     a.send("t", numbered(0, 9), pairs=pairs)
     assert "let the groups drain before the producers switch" in link.once().stderr
-    a.send("t", [b"m9"], pairs=pairs)
-    link.once()
-    assert b.bodies("t") == numbered(0, 10)
+    for first, end in ((9, 10), (10, 13)):  # A single send, and a mixed batch.
+        for number in range(first, end):
+            a.send("t", numbered(number, number + 1), pairs=pairs, bornTimestamp=number)
+        link.once()
+    assert b.bodies("t") == numbered(0, 13)
 
 
 @case

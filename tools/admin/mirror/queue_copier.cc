@@ -27,14 +27,29 @@ constexpr Duration kPastEndTimeout = std::chrono::seconds(10);
 // How far the clock of a source's new master may be behind that of the old one.
 constexpr int64_t kRewindMarginMs = 60'000;
 
-// The number of messages that fit into one batch.
+// The number of leading messages that an ordinary batch can carry: it has one birth time, and no compression.
+size_t CountBornTogether(std::span<const MessageView> messages) {
+  const auto differs = [&messages](const MessageView& message) {
+    return message.born_time != messages.front().born_time || (message.sys_flag & sys_flag::kCompressed) != 0;
+  };
+  return static_cast<size_t>(std::ranges::find_if(messages, differs) - messages.begin());
+}
+
+// The number of messages for the next batch. The target packs an ordinary batch, which takes much less CPU
+// and disk than a mixed one, so a large batch of a producer is worth a request of its own.
 size_t CountForBatch(std::span<const MessageView> messages) {
   constexpr size_t kBatchBytesMax = size_t{2} << 20;
   constexpr size_t kBatchCountMax = 8192;
+  constexpr size_t kOwnBatchCountMin = 128;
   size_t count = 0;
   for (size_t bytes = 0; count < std::min(messages.size(), kBatchCountMax); ++count) {
     bytes += messages[count].body.size() + messages[count].properties.size();
     if (bytes > kBatchBytesMax && count > 0) break;
+  }
+  for (size_t at = 0; at < count;) {
+    const size_t together = CountBornTogether(messages.subspan(at, count - at));
+    if (together >= kOwnBatchCountMin) return at == 0 ? together : at;
+    at += std::max<size_t>(together, 1);
   }
   return count;
 }
@@ -59,7 +74,8 @@ proto::Command CopyRequest(const std::string& mirror, const MirrorPosition& posi
     body = first.body;
   } else {
     constexpr size_t kAddedBytes = 160;
-    header.batch = header.orbitmq_mixed = true;
+    header.batch = header.orbitmq_as_singles = true;
+    if (CountBornTogether(messages) < messages.size()) header.orbitmq_mixed = true;
     size_t bytes = 0;
     for (const MessageView& message : messages)
       bytes += message.body.size() + message.properties.size() + kAddedBytes;
@@ -67,15 +83,15 @@ proto::Command CopyRequest(const std::string& mirror, const MirrorPosition& posi
     for (const MessageView& message : messages) {
       const std::string properties = PropertiesOfCopy(mirror, message, position.source_broker);
       AppendBatchEntry({message.flag, message.body, properties, message.sys_flag & kCompression}, body);
-      StrAppend(born_times, ToEpochMillis(message.born_time), ',');
+      if (header.orbitmq_mixed)
+        StrAppend(born_times, born_times.empty() ? "" : ",", ToEpochMillis(message.born_time));
     }
-    born_times.pop_back();
   }
   const int32_t code =
       header.batch ? proto::RequestCode::kSendBatchMessage : proto::RequestCode::kSendMessageV2;
   proto::Command request = proto::MakeRequest(code, header, proto::NameForm::kShort);
   request.ext.Set(proto::mirror_send::kFenceField, StrCat(to.fence));
-  if (header.batch) request.ext.Set(proto::mirror_send::kBornTimesField, std::move(born_times));
+  if (header.orbitmq_mixed) request.ext.Set(proto::mirror_send::kBornTimesField, std::move(born_times));
   request.body.emplace_back(std::move(body));
   return request;
 }
