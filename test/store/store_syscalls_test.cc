@@ -50,7 +50,7 @@ TEST_P(StoreSyscallsTest, EveryTransferShort_StoreIsUnaffected) {
 TEST(IndexSlotsTest, DiskFullAtAnyWrite_SyncFailsAndItsRetryStoresEverySlot) {
   constexpr IndexShape kShape{.slots = 500'000, .entries = 1000};
   constexpr int32_t kHashes[] = {7, 200'000, 499'999};
-  for (uint64_t write = 1; write <= 1 + std::size(kHashes); ++write) {
+  for (uint64_t write = 1; write <= std::size(kHashes); ++write) {  // The first one includes the header.
     const TempDirectory directory;
     const auto files = NewPosixFileSystem();
     const auto index = IndexFile::Create(*files, directory / "index", kShape, {}).value();
