@@ -16,8 +16,9 @@ from harness.waiting import TIMEOUT, attempts
 from tools.fixture import Fixture
 
 CALLS = baseline.ROOT / "test/stability/mqadmin_calls.txt"
-# The first two have no members, the console does not exit, and only Apache's brokers support the last.
-NOT_CALLED = {"completion", "man", "console", "resetMasterFlushOffset"}
+# The first two have no members, the console does not exit, a mirror needs a second cluster, and only Apache's
+# brokers support the last.
+NOT_CALLED = {"completion", "man", "console", "mirror", "resetMasterFlushOffset"}
 # Any command may have these, depending on how the servers respond. The tests in test/tools cover them.
 COMMON = {"messages", "remarks", "incomplete", "changed", "notChanged", "error"}
 # The paths of objects whose keys are data, even if they look like member names.

@@ -433,7 +433,8 @@ def prune_spares_the_system_the_servers_and_the_caller(site):
     ops = site.credentials("ops", "ops-secret")
     nothing = "topics: {}\ngroups: {}\nquotas: {}\nusers: {}\n"
     assert site.changes(nothing, *ops) == []
-    assert {row["kind"] for row in site.changes("groups:\n", "--prune", "--dry-run", code=DRIFT)} == {"group"}
+    pruned = site.changes("groups: {}\n", "--prune", "--dry-run", code=DRIFT)
+    assert {row["kind"] for row in pruned} == {"group"}
     site.needs_confirmation(
         nothing, f"delete topic orders and its messages from cluster {CLUSTER}: 3 messages", "--prune", *ops
     )
@@ -516,7 +517,7 @@ def the_controllers_share_users_and_quotas(site):
             )
         errors = other.apply("users:\n  shop:\n    replicaGroups: [broker-a]\n", code=1).stderr
         assert "no users of its own" in errors, errors
-        assert len(other.changes("users:\nquotas:\n", "--prune", "--yes")) == 4
+        assert len(other.changes("users: {}\nquotas: {}\n", "--prune", "--yes")) == 4
         assert "shop" not in other.export()
 
 

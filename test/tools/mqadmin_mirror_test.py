@@ -79,7 +79,8 @@ def copies_keep_what_consumers_see(sandbox):
     assert copies[6]["properties"]["UNIQ_KEY"].endswith(f"{originals[6]['physicalOffset']:016X}")
     config = json.loads(b.call(351, {"topic": "t"}).body)
     assert (config["writeQueueNums"], config["attributes"]) == (2, {"reserve.time": "100"}), config
-    assert "copied 0 messages" in link.once().stdout
+    members = ("copied", "messagesPerSecond", "bytesPerSecond", "lag", "lost", "rewinds")
+    assert json.loads(link.once("--json").stdout) == dict.fromkeys(members, 0)
     assert a.offset("orbitmq-mirror-a-to-b", "t") == 3010
 
 

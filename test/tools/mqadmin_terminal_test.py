@@ -247,7 +247,9 @@ def interrupted_produce_reports_sent_messages(fixture):
             # The input stays open, so only the signal can end the read.
             report = child.stdout.read(), child.stderr.read()
             assert child.wait(TIMEOUT) == 1 and report[0].startswith("sent 3 messages, 3 bytes in "), report
-            assert report[1] == "mqadmin: produce: interrupted: the remaining input was not sent\n", report
+            assert report[1].splitlines() == [
+                "mqadmin: produce: to resume, run the command on the same input with --lines 4-",
+                "mqadmin: produce: interrupted: the remaining input was not sent"], report
         finally:
             guard.cancel()
             child.kill()
