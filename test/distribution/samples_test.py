@@ -17,6 +17,7 @@ from scripts_test import TIMEOUT, Site
 
 TOPIC = "samples"
 UPDATE_BROKER_CONFIG = 25
+GET_TOPIC_CONFIG = 351
 REPLICAS = ["broker-n0", "broker-n1", "broker-n2"]
 NAMESRVS = ["namesrv-n0", "namesrv-n1", "namesrv-n2"]
 
@@ -144,6 +145,9 @@ def mutual_backup_survives_machine_loss(site):
     for address in column(status, "address", masters(status)):
         replicas.await_slave(address)
     site.send(status, range(100))
+    # The first send has created the topic, which the slave copies apart from the messages.
+    with wire.Connection(column(status, "address", ["m2-broker-a-s"])[0]) as connection:
+        until(lambda: connection.call(GET_TOPIC_CONFIG, {"topic": TOPIC}).code == 0)
     site.cluster("kill", "mutual-backup", "namesrv-1", "m1-broker-a", "m1-broker-b-s")
     with wire.Connection(column(status, "address", ["m2-broker-b"])[0]) as connection:
         until(lambda: "not enough" in (wire.send(connection, "probe", b"x", {}).remark or ""))
