@@ -203,7 +203,7 @@ export function deadLettersPage({group}) {
         ),
         minor(column('Id, keys', ({msgId, keys}) => [h('code.id', {}, msgId), subtext(keys)])),
         minor(column('Topic, tag', (letter) => [clipped(letter.topic), subtext(letter.tag)])),
-        column('Failure', (letter) => [clipped(letter.failureReason), subtext(letter.failureConsumer)]),
+        minor(column('Failure', (row) => [clipped(row.failureReason), subtext(row.failureConsumer)])),
         column('Body', (letter) => expandableBody({...letter, topic: PREFIX + group, queueId: 0}, 'Show')),
         column('State', stateCell),
       ],
