@@ -12,8 +12,8 @@ TCP's congestion window. Both clusters, the relay and the mirror share this mach
 import argparse
 import asyncio
 import json
-import os
 import pathlib
+import re
 import statistics
 import subprocess
 import sys
@@ -74,6 +74,16 @@ def stored(site: Site, topic: str) -> int:
     return sum(site.end(topic, queue) for queue in range(QUEUES))
 
 
+def await_peak_mib(process: subprocess.Popen[bytes]) -> float:
+    """Polls until the process exits. The peak that wait4 reports can be this script's, from before exec."""
+    peak_kib = 0
+    while process.poll() is None:
+        if found := re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text()):
+            peak_kib = int(found[1])
+        time.sleep(0.02)
+    return peak_kib / 1024
+
+
 def one_round(programs: pathlib.Path, size: int, count: int, round_trip_ms: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as workdir:
         sandbox = Sandbox(workdir, (programs / "mqnamesrv", programs / "mqbroker", None))
@@ -89,14 +99,14 @@ def one_round(programs: pathlib.Path, size: int, count: int, round_trip_ms: int)
             began = time.monotonic()
             with subprocess.Popen([*admin.command, "mirror", "run", *words, "--once", "--json"],
                                   stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as mirror:
-                lines = mirror.stdout.readlines() if mirror.stdout else []
-                _, status, usage = os.wait4(mirror.pid, 0)
+                peak_mib = await_peak_mib(mirror)
+                lines = mirror.communicate()[0].splitlines()
             elapsed, copied = time.monotonic() - began, json.loads(lines[-1])["copied"]
-            if status != 0 or copied != stored(source, "mirrored"):
+            if mirror.returncode != 0 or copied != stored(source, "mirrored"):
                 raise RuntimeError(f"the mirror did not copy everything: {lines}")
             return {"local producer, msg/s": local, "mirror, msg/s": copied / elapsed,
                     "mirror / local, %": 100 * copied / elapsed / local,
-                    "peak memory, MiB": usage.ru_maxrss / 1024}
+                    "peak memory, MiB": peak_mib}
         finally:
             sandbox.close()
 
