@@ -360,7 +360,7 @@ def hiding_messages_shows_the_cost_and_needs_a_confirmation(site):
     fewer = edited("queues: 4", "queues: 3")
     site.needs_confirmation(fewer, "from id 3 and their messages: 3 messages")
     assert site.changes(fewer, "--yes")[0]["costs"][0]["loss"]["messages"] == 3
-    # The removed queue remains readable for now.
+    # The removed queue stays readable until it has been consumed, which is no drift.
     assert site.changes(fewer) == []
     site.apply(EVERYTHING)
     site.apply(edited("168", "1h"))  # No message is that old.
