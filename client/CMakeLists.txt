@@ -52,6 +52,7 @@ orbitmq_module(NAME client
     pull/pull_consumer_core.cc
     pull/queue_offsets.cc
     push/handovers.cc
+    push/lingering_batches.cc
     push/ordered_delivery.cc
     push/pop_mode.cc
     push/push_consumer.cc

@@ -87,15 +87,17 @@ void AddOptionKeys(OptionKeys& keys, const std::string& prefix, PushConsumerOpti
       ORBITMQ_KEY(consume_threads), ORBITMQ_CODE_ONLY(listener_executor), ORBITMQ_KEY(consume_batch_size),
       ORBITMQ_KEY(pull_batch_size), ORBITMQ_KEY(queue_messages_max), ORBITMQ_KEY(queue_span_max),
       ORBITMQ_KEY(reconsume_times_max), ORBITMQ_KEY(consume_timeout), ORBITMQ_KEY(allow_pop),
-      ORBITMQ_KEY(pop_invisible_time), ORBITMQ_KEY(rebalance_interval), ORBITMQ_KEY(shutdown_drain));
+      ORBITMQ_KEY(pop_invisible_time), ORBITMQ_KEY(rebalance_interval), ORBITMQ_KEY(shutdown_drain),
+      ORBITMQ_KEY(batch_linger));
 }
 
 void AddOptionKeys(OptionKeys& keys, const std::string& prefix, PullConsumerOptions& options) {
-  AddEveryField(
-      options, ORBITMQ_CLIENT_KEYS, ORBITMQ_KEY(group), ORBITMQ_KEY(subscriptions), ORBITMQ_KEY(auto_commit),
-      ORBITMQ_KEY(model), ORBITMQ_KEY(offset_file), ORBITMQ_KEY(consume_from), ORBITMQ_KEY(consume_timestamp),
-      ORBITMQ_KEY(untrimmed_queues_from_first), ORBITMQ_KEY(allocation), ORBITMQ_KEY(rebalance_interval),
-      ORBITMQ_KEY(pull_batch_size), ORBITMQ_KEY(queue_messages_max), ORBITMQ_KEY(queue_span_max));
+  AddEveryField(options, ORBITMQ_CLIENT_KEYS, ORBITMQ_KEY(group), ORBITMQ_KEY(subscriptions),
+                ORBITMQ_KEY(auto_commit), ORBITMQ_KEY(model), ORBITMQ_KEY(offset_file),
+                ORBITMQ_KEY(consume_from), ORBITMQ_KEY(consume_timestamp),
+                ORBITMQ_KEY(untrimmed_queues_from_first), ORBITMQ_KEY(allocation),
+                ORBITMQ_KEY(rebalance_interval), ORBITMQ_KEY(pull_batch_size),
+                ORBITMQ_KEY(queue_messages_max), ORBITMQ_KEY(queue_span_max), ORBITMQ_KEY(batch_linger));
 }
 
 void AddOptionKeys(OptionKeys& keys, const std::string& prefix, SimpleConsumerOptions& options) {

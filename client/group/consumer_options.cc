@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/group/consumer_options.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -16,6 +17,9 @@
 namespace orbitmq::client {
 namespace {
 
+// Half of the default invisible time in pop mode.
+constexpr Millis kConsumerLingerMax{30000};
+
 template <class Options>
 ConsumerSettings CommonSettings(const Options& options) {
   return {.group = options.group,
@@ -27,7 +31,8 @@ ConsumerSettings CommonSettings(const Options& options) {
           .pull_batch_size = options.pull_batch_size,
           .queue_messages_max = options.queue_messages_max,
           .queue_span_max = options.queue_span_max,
-          .rebalance_interval = options.rebalance_interval};
+          .rebalance_interval = options.rebalance_interval,
+          .batch_linger = options.batch_linger};
 }
 
 template <class Options>
@@ -44,7 +49,8 @@ Status CheckCommonOptions(std::string_view owner, const Options& options) {
       owner, {{"pull_batch_size", options.pull_batch_size, 1, 1024},
               {"queue_messages_max", options.queue_messages_max, 1, 65535},
               {"queue_span_max", options.queue_span_max, 1, 65535},
-              {"rebalance_interval (ms)", options.rebalance_interval.count(), 1000, kTimeoutMax.count()}});
+              {"rebalance_interval (ms)", options.rebalance_interval.count(), 1000, kTimeoutMax.count()},
+              {"batch_linger (ms)", options.batch_linger.count(), 0, kConsumerLingerMax.count()}});
 }
 
 Status CheckParentTopic(const Subscription& subscription) {
@@ -112,6 +118,13 @@ Status CheckConsumerOptions(const PushConsumerOptions& options) {
   if (options.subscriptions.empty()) {
     return {StatusCode::kInvalidArgument,
             "PushConsumerOptions::subscriptions is empty; subscribe to at least one topic"};
+  }
+  // The invisible time of a lingering message is not renewed.
+  if (options.allow_pop && options.batch_linger > std::max(options.pop_invisible_time / 2, Millis(0))) {
+    return {StatusCode::kInvalidArgument,
+            StrCat("PushConsumerOptions::batch_linger (ms) is ", options.batch_linger.count(),
+                   "; with allow_pop it must be at most half of pop_invisible_time, which is ",
+                   options.pop_invisible_time.count())};
   }
   constexpr int64_t kDayMillis = kTimeoutMax.count();
   return CheckRanges("PushConsumerOptions",

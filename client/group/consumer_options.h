@@ -37,6 +37,7 @@ struct ConsumerSettings {
   int32_t queue_messages_max = 1000;
   int32_t queue_span_max = 2000;
   Millis rebalance_interval{20000};
+  Millis batch_linger{0};
   std::shared_ptr<OffsetFile> offset_file{};  // Already open; null if there is none.
 };
 

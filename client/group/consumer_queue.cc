@@ -461,7 +461,7 @@ void ConsumerQueue::OnMessagesFound(const net::PullReply& reply) {
   }
   // Messages before an undecodable record are valid. The rest are pulled again rather than skipped.
   AdvancePastGaps(reply, requested, pulled.status.ok() ? reply.header.next_begin_offset : decoded_up_to);
-  window_->ChargeResponse(fresh.size(), bytes);
+  window_->ChargeResponse(fresh.size(), bytes, owner_.instance().Now() + owner_.options().batch_linger);
   if (reply.header.max_offset > window_->next_read_offset())
     pull_size_.ExpectBacklog(reply.header.max_offset - window_->next_read_offset(), bytes);
   UpdateUsage(0);

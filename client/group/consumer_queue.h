@@ -152,6 +152,11 @@ class ConsumerQueue final : public FetchBudget::Waiter, public std::enable_share
   uint64_t generation() const { return commit_.generation(); }
   ProcessQueue& window() { return *window_; }
   const ProcessQueue& window() const { return *window_; }
+  // Whether the queue cannot pull until messages are finished. REQUIRES: start_offset_resolved().
+  bool AtFetchLimit() const {
+    return !awaited_pull_ &&
+           (WindowFull() || !owner_.budget().HasRoom(window_->bytes(), owner_.queue_count()));
+  }
   // Admin tools use the time of the last pull as a liveness signal. The Java client keeps attempting pulls
   // while its window is full. This client waits for capacity instead, so it reports the current time.
   int64_t last_pull_ms() const {

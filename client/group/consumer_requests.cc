@@ -41,9 +41,11 @@ void HandleRunningInfoQuery(GroupMember& member, GroupConsumer& consumer, Broker
     if (!queue->start_offset_resolved()) continue;
     const ProcessQueue& window = queue->window();
     entry.commit_offset = queue->commit_point();
+    if (window.count() == 0) continue;
+    // Admin tools would blame the application for messages that only wait for their batch to fill.
+    if (!window.entries().front().task && member.instance().Now() < window.linger_end()) continue;
     entry.cached_msg_count = static_cast<int32_t>(window.count());
     entry.cached_msg_size_in_mib = static_cast<int32_t>(window.bytes() >> 20);
-    if (window.count() == 0) continue;
     entry.cached_msg_min_offset = window.entries().front().offset;
     entry.cached_msg_max_offset = window.entries().back().offset;
   }

@@ -11,7 +11,7 @@ void FetchBudget::Replace(const Usage& before, const Usage& after) {
 }
 
 bool FetchBudget::MayFetch(size_t queue_bytes, size_t queue_count, const std::weak_ptr<Waiter>& waiter) {
-  const WaitList list = queue_bytes <= HalfShare(queue_count) ? kWithinShare : kOverShare;
+  const WaitList list = ListFor(queue_bytes, queue_count);
   if (HasRoomFor(list)) return true;
   const std::shared_ptr<Waiter> waiting = waiter.lock();
   if (!waiting->listed_[list]) waiters_[list].push_back(waiter);

@@ -38,7 +38,11 @@ class FetchBudget final {
   };
   void Replace(const Usage& before, const Usage& after);
 
-  // Whether a queue that holds `queue_bytes` may pull. If not, WakeWaiters later calls `waiter`.
+  // Whether a queue that holds `queue_bytes` may pull.
+  bool HasRoom(size_t queue_bytes, size_t queue_count) const {
+    return HasRoomFor(ListFor(queue_bytes, queue_count));
+  }
+  // Like HasRoom. If there is none, WakeWaiters later calls `waiter`.
   bool MayFetch(size_t queue_bytes, size_t queue_count, const std::weak_ptr<Waiter>& waiter);
   // How much such a queue should request, and how large a response it may keep. A queue may always keep a
   // single message.
@@ -59,6 +63,9 @@ class FetchBudget final {
   size_t used() const { return total_.held + total_.expected; }
   // A queue refills half of its share at a time, so that its pulls do not shrink to single messages.
   size_t HalfShare(size_t queue_count) const { return bytes_max_ / 4 / std::max<size_t>(queue_count, 1); }
+  WaitList ListFor(size_t queue_bytes, size_t queue_count) const {
+    return queue_bytes <= HalfShare(queue_count) ? kWithinShare : kOverShare;
+  }
   size_t RoomAfter(size_t taken_bytes, size_t queue_count) const;
   bool HasRoomFor(WaitList list) const { return list == kWithinShare ? available() > 0 : !half_used(); }
 

@@ -18,9 +18,9 @@ bool ProcessQueue::Put(const ReceivedMessage& message) {
   return true;
 }
 
-void ProcessQueue::ChargeResponse(size_t count, size_t bytes) {
+void ProcessQueue::ChargeResponse(size_t count, size_t bytes, MonoTime linger_end) {
   if (count == 0) return;
-  const auto response = std::make_shared<Response>(Response{bytes, count});
+  const auto response = std::make_shared<Response>(Response{bytes, count, linger_end});
   for (auto entry = entries_.rbegin(); count > 0; ++entry, --count) entry->response = response;
   bytes_ += bytes;
 }

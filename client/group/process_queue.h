@@ -26,6 +26,7 @@ class ProcessQueue final {
   struct Response {
     size_t bytes = 0;
     size_t unfinished = 0;
+    MonoTime linger_end{};  // When its messages stop waiting for a batch to fill.
   };
 
   struct Entry {
@@ -41,7 +42,7 @@ class ProcessQueue final {
   // in which case the message should be ignored.
   bool Put(const ReceivedMessage& message);
   // Adds `bytes` to bytes() until the last `count` messages that were Put are all finished.
-  void ChargeResponse(size_t count, size_t bytes);
+  void ChargeResponse(size_t count, size_t bytes, MonoTime linger_end = {});
   // Removes the messages at `offset` and above, none of which may be finished, so that they are read again.
   void Truncate(int64_t offset);
   // Marks everything below `offset` as read; offsets that were not Put were filtered out. Never moves
@@ -61,6 +62,8 @@ class ProcessQueue final {
   size_t bytes() const { return bytes_; }
   // The distance between the first and the last unfinished offset.
   int64_t span() const { return entries_.empty() ? 0 : entries_.back().offset - entries_.front().offset; }
+  // Until when the oldest message may wait for its batch to fill. REQUIRES: count() > 0.
+  MonoTime linger_end() const { return entries_.front().response->linger_end; }
   // Sorted by offset. The first and last entries are unfinished.
   const std::deque<Entry>& entries() const { return entries_; }
 

@@ -32,14 +32,34 @@ void PollBuffer::Add(const MessageQueue& queue, Notify notify) {
   changed_.NotifyOne();
 }
 
-void PollBuffer::Put(const MessageQueue& queue, std::vector<ReceivedMessage> messages) {
-  UpdateQueue(queue, [&messages](QueueState& state) {
-    for (ReceivedMessage& message : messages) state.buffered.push_back(std::move(message));
+void PollBuffer::Put(const MessageQueue& queue, std::vector<ReceivedMessage> messages, MonoTime linger_end) {
+  UpdateQueue(queue, [&](QueueState& state) {
+    for (ReceivedMessage& message : messages) state.buffered.push_back({std::move(message), linger_end});
+  });
+}
+
+MonoTime PollBuffer::EndLingering(MonoTime now) {
+  const MutexLock lock(mutex_);
+  lingered_until_ = now;
+  MonoTime next = kNever;
+  for (const auto& [queue, state] : queues_) {
+    const auto waiting = std::ranges::upper_bound(state.buffered, now, {}, &Buffered::linger_end);
+    if (waiting != state.buffered.end()) next = std::min(next, waiting->linger_end);
+  }
+  WakeIfReady();
+  changed_.NotifyOne();
+  return next;
+}
+
+void PollBuffer::OnFetchLimit(const MessageQueue& queue, size_t unfinished) {
+  UpdateQueue(queue, [unfinished](QueueState& state) {
+    state.at_fetch_limit = unfinished > 0 && state.buffered.size() == unfinished;
   });
 }
 
 void PollBuffer::Clear(QueueState& state) {
   state.buffered.clear();
+  state.at_fetch_limit = false;
   std::erase_if(returned_ranges_,
                 [&state](const ReturnedRange& returned) { return returned.state == &state; });
   progress_.finished_below.erase(state.queue);
@@ -105,15 +125,16 @@ std::optional<int64_t> PollBuffer::NextOffset(const MessageQueue& queue) const {
   const MutexLock lock(mutex_);
   const auto found = queues_.find(queue);
   if (found == queues_.end() || found->second.buffered.empty()) return std::nullopt;
-  return found->second.buffered.front().queue_offset();
+  return found->second.buffered.front().message.queue_offset();
 }
 
 std::optional<int64_t> PollBuffer::DiscardIfPaused(const MessageQueue& queue) {
   std::optional<int64_t> first;
   UpdateQueue(queue, [&first](QueueState& state) {
     if (!state.paused || state.buffered.empty()) return;
-    first = state.buffered.front().queue_offset();
+    first = state.buffered.front().message.queue_offset();
     state.buffered.clear();
+    state.at_fetch_limit = false;
   });
   return first;
 }
@@ -124,8 +145,18 @@ bool PollBuffer::paused(const MessageQueue& queue) const {
   return found != queues_.end() && found->second.paused;
 }
 
+bool PollBuffer::HasBatch() const {
+  size_t count = 0;
+  for (const QueueState* state : ready_) {
+    count += state->buffered.size();
+    if (count >= messages_max_ || state->at_fetch_limit) return true;
+    if (state->buffered.front().linger_end <= lingered_until_) return true;
+  }
+  return false;
+}
+
 bool PollBuffer::HasResult() const {
-  return closed_ || !ready_.empty() || !unreported_assignments_.empty() || !unreported_revocations_.empty() ||
+  return closed_ || HasBatch() || !unreported_assignments_.empty() || !unreported_revocations_.empty() ||
          !unreported_moves_.empty() || !unreported_error_.ok();
 }
 
@@ -178,7 +209,7 @@ PollBuffer::ReturnedEnds PollBuffer::Finish() {
   return ends;
 }
 
-Result<bool> PollBuffer::BeginPoll() {
+Result<bool> PollBuffer::BeginPoll(size_t messages_max) {
   const MutexLock lock(mutex_);
   if (polling_) {
     return Status(StatusCode::kFailedPrecondition,
@@ -186,6 +217,7 @@ Result<bool> PollBuffer::BeginPoll() {
                   "per thread");
   }
   polling_ = true;
+  messages_max_ = messages_max;
   if (returned_ranges_.empty() && reported_revocations_.empty()) return false;
   FinishReturned();
   progress_.released.merge(std::exchange(reported_revocations_, {}));
@@ -194,7 +226,7 @@ Result<bool> PollBuffer::BeginPoll() {
   return true;
 }
 
-Result<PollResult> PollBuffer::Take(Duration timeout, size_t messages_max) {
+Result<PollResult> PollBuffer::Take(Duration timeout) {
   const MutexLock lock(mutex_);
   ORBITMQ_DCHECK(polling_, "Take requires BeginPoll");
   if (timeout > Duration::zero())
@@ -212,10 +244,10 @@ Result<PollResult> PollBuffer::Take(Duration timeout, size_t messages_max) {
   } else if (!unreported_moves_.empty()) {
     polled.moved.assign(unreported_moves_.begin(), unreported_moves_.end());
     unreported_moves_.clear();
-  } else if (ready_.empty() && !unreported_error_.ok()) {
+  } else if (HasBatch()) {
+    polled.messages = TakeMessages(messages_max_);
+  } else if (!unreported_error_.ok()) {
     return std::exchange(unreported_error_, {});
-  } else {
-    polled.messages = TakeMessages(messages_max);
   }
   return polled;
 }
@@ -226,8 +258,9 @@ std::vector<ReceivedMessage> PollBuffer::TakeMessages(size_t count_max) {
   while (!ready_.empty() && messages.size() < count_max) {
     QueueState* state = ready_.front();
     ready_.pop_front();
+    state->at_fetch_limit = false;
     while (!state->buffered.empty() && messages.size() < count_max) {
-      messages.push_back(std::move(state->buffered.front()));
+      messages.push_back(std::move(state->buffered.front().message));
       state->buffered.pop_front();
     }
     returned_ranges_.push_back({state, messages.back().queue_offset() + 1});

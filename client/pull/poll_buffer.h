@@ -24,6 +24,7 @@ namespace orbitmq::client {
 //      "moved" before any message from the new offset.
 //   2. A message is finished only after Take has returned it.
 //   3. Queues that have messages are served round robin.
+//   4. Take returns messages only if it has as many as the poll asked for, or one of them may wait no longer.
 class PollBuffer final {
  public:
   // Whether the application is notified when the queue is assigned or revoked.
@@ -39,7 +40,13 @@ class PollBuffer final {
   // Called by the loop.
 
   void Add(const MessageQueue& queue, Notify notify);
-  void Put(const MessageQueue& queue, std::vector<ReceivedMessage> messages);
+  // The messages may wait for a full batch until EndLingering is called with `linger_end` or a later time.
+  // With MonoTime::min(), they do not wait.
+  void Put(const MessageQueue& queue, std::vector<ReceivedMessage> messages, MonoTime linger_end);
+  // Returns when to call it next, or kNever if no message is waiting.
+  MonoTime EndLingering(MonoTime now);
+  // The queue has `unfinished` messages and cannot fetch more. If all of them are here, they stop waiting.
+  void OnFetchLimit(const MessageQueue& queue, size_t unfinished);
   // Discards the queue's messages and progress when its position changes.
   void Discard(const MessageQueue& queue);
   // Like Discard, and notifies the application that a broker has moved the position.
@@ -68,9 +75,9 @@ class PollBuffer final {
   ReturnedEnds Finish();
   // Like Finish, and also releases the queues last reported as revoked. Returns true if the caller must ask
   // the loop to call TakeProgress. On success, the caller must call Take or CancelPoll next.
-  Result<bool> BeginPoll();
+  Result<bool> BeginPoll(size_t messages_max);
   // Returns kCancelled after Close.
-  Result<PollResult> Take(Duration timeout, size_t messages_max);
+  Result<PollResult> Take(Duration timeout);
   void CancelPoll();
   // Until the matching EndSeek, which the loop calls, the queue's messages are neither returned nor finished:
   // the application may be seeking back because it could not process them.
@@ -85,10 +92,15 @@ class PollBuffer final {
   void Close();
 
  private:
+  struct Buffered {
+    ReceivedMessage message;
+    MonoTime linger_end;
+  };
   struct QueueState {
     MessageQueue queue{};
     Notify notify = Notify::kNo;
-    std::deque<ReceivedMessage> buffered{};
+    std::deque<Buffered> buffered{};
+    bool at_fetch_limit = false;  // Reset when messages leave `buffered`.
     bool paused = false;
     bool revoked = false;
     size_t seek_count = 0;  // Seeks in progress.
@@ -102,6 +114,7 @@ class PollBuffer final {
   // is unknown.
   template <class Change>
   bool UpdateQueue(const MessageQueue& queue, Change change);
+  bool HasBatch() const ORBITMQ_REQUIRES(mutex_);
   bool HasResult() const ORBITMQ_REQUIRES(mutex_);
   void WakeIfReady() ORBITMQ_REQUIRES(mutex_);
   void Clear(QueueState& state) ORBITMQ_REQUIRES(mutex_);
@@ -124,6 +137,8 @@ class PollBuffer final {
   Progress progress_ ORBITMQ_GUARDED_BY(mutex_);
   Status unreported_error_ ORBITMQ_GUARDED_BY(mutex_);
   bool loop_notified_ ORBITMQ_GUARDED_BY(mutex_) = false;  // A call to TakeProgress is pending.
+  MonoTime lingered_until_ ORBITMQ_GUARDED_BY(mutex_) = MonoTime::min();  // See EndLingering.
+  size_t messages_max_ ORBITMQ_GUARDED_BY(mutex_) = 1;                    // Of the current poll.
   bool polling_ ORBITMQ_GUARDED_BY(mutex_) = false;
   bool closed_ ORBITMQ_GUARDED_BY(mutex_) = false;
 };

@@ -232,7 +232,21 @@ void PullConsumerCore::OnPulled(const QueuePtr& queue, std::vector<ReceivedMessa
       message = ReceivedRep::Derive(message, std::move(rep));
     }
   }
-  buffer_.Put(queue->queue(), std::move(messages));
+  const Millis linger = options().batch_linger;
+  const MonoTime linger_end = linger == Millis(0) ? MonoTime::min() : instance().Now() + linger;
+  buffer_.Put(queue->queue(), std::move(messages), linger_end);
+  if (linger > Millis(0) && !linger_timer_) ScheduleLingerEnd(linger_end);
+  ReportFetchLimit(*queue);
+}
+
+void PullConsumerCore::ScheduleLingerEnd(MonoTime time) {
+  if (time == kNever) return linger_timer_.reset();
+  linger_timer_ =
+      instance().loop().PostAt(time, [this] { ScheduleLingerEnd(buffer_.EndLingering(instance().Now())); });
+}
+
+void PullConsumerCore::ReportFetchLimit(const ConsumerQueue& queue) {
+  if (linger_timer_ && queue.AtFetchLimit()) buffer_.OnFetchLimit(queue.queue(), queue.window().count());
 }
 
 void PullConsumerCore::Describe(proto::ConsumerRunningInfo& info) {
@@ -247,7 +261,7 @@ Status PullConsumerCore::BeginPoll(Millis timeout, size_t messages_max) {
   if (mode_.load() == Mode::kUndecided) {
     return Status(StatusCode::kFailedPrecondition, "nothing to poll; call Subscribe or Assign first");
   }
-  const Result<bool> notify_loop = buffer_.BeginPoll();
+  const Result<bool> notify_loop = buffer_.BeginPoll(messages_max);
   if (!notify_loop.ok()) return notify_loop.status();
   if (*notify_loop) instance().loop().Post([self = shared_from_this()] { self->CollectProgress(); });
   return {};
@@ -255,7 +269,7 @@ Status PullConsumerCore::BeginPoll(Millis timeout, size_t messages_max) {
 
 Result<PollResult> PullConsumerCore::Poll(Millis timeout, size_t messages_max) {
   if (Status began = BeginPoll(timeout, messages_max); !began.ok()) return began;
-  return TakeResult(std::min(timeout, kTimeoutMax), messages_max);
+  return TakeResult(std::min(timeout, kTimeoutMax));
 }
 
 // Takes the messages only when the callback is about to run. A commit, seek or pause that the application
@@ -271,12 +285,12 @@ class PullConsumerCore::AsyncPoll final {
     if (liveness_->core != nullptr) liveness_->core->buffer_.CancelPoll();
   }
 
-  Result<PollResult> Take(size_t messages_max) {
+  Result<PollResult> Take() {
     const std::shared_ptr<Liveness> liveness = std::move(liveness_);
     const MutexLock lock(liveness->mutex);
     if (liveness->core == nullptr)
       return Status(StatusCode::kFailedPrecondition, "the consumer is shut down");
-    return liveness->core->TakeResult({}, messages_max);
+    return liveness->core->TakeResult({});
   }
 
  private:
@@ -289,9 +303,9 @@ void PullConsumerCore::PollAsync(Millis timeout, size_t messages_max, PollCallba
     if (auto done = callbacks().Bind<PollResult>(std::move(callback))) done(began);
     return;
   }
-  auto deliver = [poll = AsyncPoll(liveness_), messages_max,
+  auto deliver = [poll = AsyncPoll(liveness_),
                   receiver = std::move(callback)](const Result<Done>& ready) mutable {
-    Result<PollResult> polled = ready.ok() ? poll.Take(messages_max) : ready.status();
+    Result<PollResult> polled = ready.ok() ? poll.Take() : ready.status();
     if (receiver) receiver(std::move(polled));
   };
   Completion<Done> done = callbacks().Bind<Done>(std::move(deliver));
@@ -306,8 +320,8 @@ void PullConsumerCore::PollAsync(Millis timeout, size_t messages_max, PollCallba
       });
 }
 
-Result<PollResult> PullConsumerCore::TakeResult(Duration timeout, size_t messages_max) {
-  Result<PollResult> polled = buffer_.Take(timeout, messages_max);
+Result<PollResult> PullConsumerCore::TakeResult(Duration timeout) {
+  Result<PollResult> polled = buffer_.Take(timeout);
   if (!polled.ok())
     return polled.status().code() == StatusCode::kCancelled ? member_.CheckOpen() : polled.status();
   if (std::ranges::any_of(polled->messages, IsCompressed)) Decompress(*polled);
@@ -345,6 +359,7 @@ void PullConsumerCore::CollectProgress() {
     int64_t count = 0;
     for (; !entries.empty() && entries.front().offset < below; ++count) queue->Finish(entries.front().offset);
     queue->RecordConsumeTime();
+    ReportFetchLimit(*queue);
     member_.stats().RecordConsumed(name.topic, {.ok_count = count}, instance().Now());
   }
   for (const MessageQueue& name : progress.released) {
@@ -564,6 +579,7 @@ void PullConsumerCore::Shutdown(Duration /*drain*/, Completion<Done> done) {
   const auto leave = [this] {
     buffer_.Close();
     poll_timer_.Cancel();
+    linger_timer_.reset();
     revocation_timers_.clear();
     CollectProgress();
     member_.Close([this] { member_.Leave({}); });

@@ -116,11 +116,13 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
   Async<Done> SetAssigned(std::vector<MessageQueue> queues, std::vector<Subscription> filters);
   Status BeginPoll(Millis timeout, size_t messages_max);
   // Takes a result from the buffer and prepares it for the application. Must not run on the loop.
-  Result<PollResult> TakeResult(Duration timeout, size_t messages_max);
+  Result<PollResult> TakeResult(Duration timeout);
   // Applies a Pause or Resume to the queues' pulls. Runs on the loop.
   void ApplyPauses(const std::vector<MessageQueue>& queues);
   void Decompress(PollResult& polled);
   void CollectProgress();
+  void ScheduleLingerEnd(MonoTime time);
+  void ReportFetchLimit(const ConsumerQueue& queue);
   void Remove(const QueuePtr& queue);
   void QueueSeek(const MessageQueue& queue, SeekTarget target, Completion<Done> done);
   Async<Done> SeekTo(MessageQueue queue, SeekTarget target);
@@ -142,6 +144,7 @@ class PullConsumerCore final : public GroupConsumer, public std::enable_shared_f
 
   // Owned by the loop.
   Timer poll_timer_;
+  std::optional<Timer> linger_timer_;  // Set while a buffered message may be waiting for a full batch.
   // For each unfinished seek, oldest first, the calls that wait for it.
   std::map<MessageQueue, std::deque<std::vector<Completion<Done>>>> seeks_;
   bool commit_awaits_seeks_ = false;  // Stays set until seeks_ is empty.

@@ -2,17 +2,20 @@
 #include "client/push/handovers.h"
 
 #include <memory>
+#include <span>
 #include <utility>
 
 #include "client/message/received_rep.h"
 
 namespace orbitmq::client {
 
-void Handovers::Begin(const QueuePtr& queue, ConsumePool& pool) {
+void Handovers::Begin(const QueuePtr& queue, ConsumePool& pool,
+                      std::span<const ReceivedMessage> unsubmitted) {
   if (!queue->claim()->held() || !queue->start_offset_resolved() || queue->dropped())
     return member_.queues().Remove(queue);
-  const int64_t end_offset =
-      pool.SkipQueued(queue->queue(), queue->serial()).value_or(queue->window().next_read_offset());
+  const int64_t submitted_end =
+      unsubmitted.empty() ? queue->window().next_read_offset() : unsubmitted.front().queue_offset();
+  const int64_t end_offset = pool.SkipQueued(queue->queue(), queue->serial()).value_or(submitted_end);
   if (queue->commit_point() >= end_offset) return member_.queues().Remove(queue);
   Handover& handover = handovers_[queue->serial()];
   handover.queue = queue;

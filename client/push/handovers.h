@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 
 #include "client/group/group_member.h"
 #include "client/runtime/consume_pool.h"
@@ -18,8 +19,8 @@ class Handovers final {
  public:
   explicit Handovers(GroupMember& member) : member_(member) {}
 
-  // See GroupConsumer::Release.
-  void Begin(const QueuePtr& queue, ConsumePool& pool);
+  // See GroupConsumer::Release. `unsubmitted` are the queue's last messages, which the pool never received.
+  void Begin(const QueuePtr& queue, ConsumePool& pool, std::span<const ReceivedMessage> unsubmitted);
   // Call when messages may have finished.
   void Advance();
   // Leaves the remaining queues to GroupMember::Close.

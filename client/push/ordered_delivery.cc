@@ -152,13 +152,29 @@ void OrderedDelivery::RecordFinished(QueueState& state, const ReceivedMessage& m
   state.last_finished = {message.queue_offset(), message.log_offset(), message.store_time()};
 }
 
+size_t OrderedDelivery::RunSize(const QueueState& state) const {
+  const ProcessQueue& window = state.queue->window();
+  const ProcessQueue::Entry& oldest = window.entries().front();
+  if (oldest.offset < state.unbatched_below) return 1;
+  const auto per_call = static_cast<size_t>(options_.consume_batch_size);
+  const size_t count = std::min(window.count(), std::max(per_call, kRunMessagesMax / per_call * per_call));
+  if (options_.batch_linger == Millis(0)) return count;
+  // The remainder is left to the next run, because its wait may have begun later.
+  if (count >= per_call) return count - count % per_call;
+  const bool retry = oldest.message.reconsume_times() > 0;
+  return retry || instance_.Now() >= window.linger_end() || state.queue->AtFetchLimit() ? count : 0;
+}
+
 void OrderedDelivery::BeginRun(QueueState& state) {
   const ConsumerQueue& queue = *state.queue;
+  const size_t count = RunSize(state);
+  if (count == 0) {
+    state.linger_timer =
+        instance_.loop().PostAt(queue.window().linger_end(), [this, &state] { Advance(state); });
+    return;
+  }
+  state.linger_timer.Cancel();
   const auto per_call = static_cast<size_t>(options_.consume_batch_size);
-  const bool unbatched = queue.window().entries().front().offset < state.unbatched_below;
-  const size_t count =
-      unbatched ? 1
-                : std::min(queue.window().count(), std::max(per_call, kRunMessagesMax / per_call * per_call));
   std::vector<ReceivedMessage> messages;
   messages.reserve(count);
   // Messages finish in order, so the window contains no finished entries.
@@ -350,6 +366,7 @@ void OrderedDelivery::ReleaseIdleQueues(Task then) {
 void OrderedDelivery::Close(Task then) {
   for (auto& [name, state] : queues_) {
     state.pause_timer.Cancel();
+    state.linger_timer.Cancel();
     if (uses_locks() && !state.run) leases_.Release(name);
   }
   leases_.Close(std::move(then));

@@ -75,6 +75,7 @@ class OrderedDelivery final {
     bool request_in_flight = false;  // A dead-letter request or the final commit is in flight.
     bool paused = false;
     Timer pause_timer{};
+    Timer linger_timer{};
     ConsumeBatchPtr run{};
     size_t recorded_calls = 0;    // Number of calls in `run` that have been accounted for.
     int64_t unbatched_below = 0;  // Messages below this offset are delivered one per call.
@@ -89,6 +90,8 @@ class OrderedDelivery final {
   void OnLeaseLapsed(QueueState& state);
   void StartQueue(QueueState& state, const QueueLeases::Lease& lease);
   static void RecordFinished(QueueState& state, const ReceivedMessage& message);
+  // How many of the oldest messages the next run gets. 0 while they wait for their batch to fill.
+  size_t RunSize(const QueueState& state) const;
   void BeginRun(QueueState& state);
   void CheckRun(QueueState& state);
   // Finishes the call's messages up to the first failure, and returns how many were finished.

@@ -2,6 +2,7 @@
 #include "client/push/pop_mode.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -27,7 +28,8 @@ PopMode::PopMode(GroupMember& member, const PushConsumerOptions& options,
       submit_(std::move(submit)),
       delay_levels_(*ParseDelayLevels(kDelayLevelsDefault)),
       pop_client_(member),
-      receiver_(member, pop_client_, PopReceiver::Order::kAny) {}
+      receiver_(member, pop_client_, PopReceiver::Order::kAny),
+      lingering_(member.instance(), options, std::bind_front(&PopMode::Submit, this)) {}
 
 void PopMode::ComputeAssignment(const std::string& topic, Completion<QueueAssignment> done) {
   if (IsRetryTopic(topic)) return member_.AllocateQueues(topic, std::move(done));
@@ -126,11 +128,12 @@ void PopMode::UnsubscribeRetryTopics(const std::string& topic) {
 }
 
 void PopMode::OnMemberChanged() {
-  std::erase_if(uses_pop_, [this](const auto& mode) {
+  const size_t unsubscribed = std::erase_if(uses_pop_, [this](const auto& mode) {
     if (member_.SubscriptionOf(mode.first) != nullptr) return false;
     UnsubscribeRetryTopics(mode.first);
     return true;
   });
+  if (unsubscribed > 0 || !member_.running()) lingering_.FlushAll();
   DropStaleBatches();
   if (!member_.running() || member_.suspended()) {
     receiver_.FailCalls(Status(StatusCode::kCancelled, "the consumer is suspended or shut down"));
@@ -148,13 +151,16 @@ std::vector<MessageQueue> PopMode::Assignment() const {
 
 // A message that is waiting for a thread is unavailable to other members and may need renewals. So the member
 // holds one call's worth per thread, plus only as many messages as the listener finishes in a tick.
+// Lingering messages are extra, because each queue has its own batch to fill.
 size_t PopMode::FreeCapacity() const {
   if (!member_.running() || member_.suspended()) return 0;
   const auto concurrency = static_cast<size_t>(options_.consume_threads * options_.consume_batch_size);
-  const size_t limit = std::min(concurrency + std::max(finished_this_tick_, finished_last_tick_),
-                                static_cast<size_t>(options_.queue_messages_max));
-  const size_t affordable = std::max<size_t>(receiver_.MessagesWithinBudget(), in_flight_count_ == 0 ? 1 : 0);
-  const size_t capacity = std::min(limit - std::min(limit, in_flight_count_), affordable);
+  const size_t held = in_flight_count_ + lingering_.count();
+  const size_t limit =
+      std::min(concurrency + lingering_.count() + std::max(finished_this_tick_, finished_last_tick_),
+               static_cast<size_t>(options_.queue_messages_max));
+  const size_t affordable = std::max<size_t>(receiver_.MessagesWithinBudget(), held == 0 ? 1 : 0);
+  const size_t capacity = std::min(limit - std::min(limit, held), affordable);
   // A partial request is worthwhile only if a thread is idle.
   const size_t in_full_requests = capacity - capacity % proto::kPopMessagesMax;
   return std::min(in_flight_count_ < concurrency ? capacity : in_full_requests, kMessagesPerReceiveMax);
@@ -162,7 +168,12 @@ size_t PopMode::FreeCapacity() const {
 
 // Deferred so that all results of this loop iteration free their capacity first.
 void PopMode::ScheduleReceive() {
-  if (receiving_ || FreeCapacity() == 0) return;
+  if (receiving_) return;
+  if (FreeCapacity() == 0) {
+    // If only lingering messages use up the capacity, their batches cannot grow.
+    if (in_flight_count_ == 0 && !member_.suspended()) lingering_.FlushAll();
+    return;
+  }
   receiving_ = true;
   member_.instance().loop().Post([weak = Weak()] {
     if (const auto self = weak.lock()) self->ReceiveMessages();
@@ -180,34 +191,41 @@ void PopMode::ReceiveMessages() {
                       const auto self = weak.lock();
                       if (!self) return;
                       self->receiving_ = false;
-                      if (messages.ok()) self->Submit(*messages);
+                      if (messages.ok()) self->OnReceived(*messages);
                       self->ScheduleReceive();
                     });
 }
 
-void PopMode::Submit(std::vector<ReceivedMessage>& messages) {
-  const MonoTime now = member_.instance().Now();
+void PopMode::OnReceived(std::vector<ReceivedMessage>& messages) {
   for (auto begin = messages.begin(), end = begin; begin != messages.end(); begin = end) {
     // Each listener call receives messages from a single queue.
     const PopReceipt* receipt = ReceiptOf(*begin);
     for (; end != messages.end() && ReceiptOf(*end) == receipt; ++end)
       member_.queues().budget().Replace({}, {.held = MemoryOf(*end)});
-    const bool unsubscribed = member_.SubscriptionOf(receipt->ack.topic) == nullptr;
-    InFlightBatch in_flight{begin->queue(), now, static_cast<size_t>(end - begin),
-                            std::make_shared<std::atomic<bool>>(unsubscribed)};
-    in_flight.from.topic = receipt->ack.topic;
-    ConsumeSource source{begin->queue(), ++last_serial_, in_flight.dropped};
-    in_flight_count_ += in_flight.message_count;
-    std::vector<ReceivedMessage> part(std::make_move_iterator(begin), std::make_move_iterator(end));
-    in_flight.batch = std::make_shared<ConsumeBatch>(std::move(source), std::move(part),
-                                                     static_cast<size_t>(options_.consume_batch_size));
-    in_flight.leases.reserve(in_flight.message_count);
-    for (const ConsumeTask& task : in_flight.batch->tasks()) {
-      for (size_t i = 0; i < task.messages.size(); ++i)
-        in_flight.leases.push_back({&task, i, now + options_.pop_invisible_time});
-    }
-    submit_(in_flight_batches_.emplace(last_serial_, std::move(in_flight)).first->second.batch);
+    const MessageQueue queue = begin->queue();
+    lingering_.Add(queue, {std::make_move_iterator(begin), std::make_move_iterator(end)});
   }
+}
+
+void PopMode::Submit(const MessageQueue& queue, std::vector<ReceivedMessage> messages, MonoTime popped_at) {
+  // A later pop may have returned earlier messages.
+  if (options_.batch_linger > Millis(0)) std::ranges::sort(messages, {}, &ReceivedMessage::queue_offset);
+  const std::string& topic = ReceiptOf(messages.front())->ack.topic;
+  // The pool skips a dropped batch, whose messages are then released.
+  const bool unwanted = !member_.running() || member_.SubscriptionOf(topic) == nullptr;
+  InFlightBatch in_flight{queue, member_.instance().Now(), messages.size(),
+                          std::make_shared<std::atomic<bool>>(unwanted)};
+  in_flight.from.topic = topic;
+  ConsumeSource source{queue, ++last_serial_, in_flight.dropped};
+  in_flight_count_ += in_flight.message_count;
+  in_flight.batch = std::make_shared<ConsumeBatch>(std::move(source), std::move(messages),
+                                                   static_cast<size_t>(options_.consume_batch_size));
+  in_flight.leases.reserve(in_flight.message_count);
+  for (const ConsumeTask& task : in_flight.batch->tasks()) {
+    for (size_t i = 0; i < task.messages.size(); ++i)
+      in_flight.leases.push_back({&task, i, popped_at + options_.pop_invisible_time});
+  }
+  submit_(in_flight_batches_.emplace(last_serial_, std::move(in_flight)).first->second.batch);
   ArmTick();
 }
 
@@ -264,7 +282,7 @@ void PopMode::RenewDueLeases() {
       const Lease& lease = in_flight.leases[i];
       if (lease.task_done || lease.renewing || lease.expires > soon || lease.expires <= now) continue;
       const int64_t started_ns = lease.task->started_ns.load();
-      const MonoTime since = started_ns == 0 ? in_flight.popped_at : MonoTime(Duration(started_ns));
+      const MonoTime since = started_ns == 0 ? in_flight.submitted_at : MonoTime(Duration(started_ns));
       if (lease.expires < since + options_.consume_timeout) Renew(serial, i);
     }
   }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/pop/pop_receiver.h"
+#include "client/push/lingering_batches.h"
 #include "client/runtime/consume_batch.h"
 #include "common/base/mutex.h"
 #include "orbitmq/push_consumer.h"
@@ -62,7 +63,7 @@ class PopMode final {
   // A batch with messages that are not yet acked or nacked.
   struct InFlightBatch {
     MessageQueue from;  // The topic is the subscribed one, even for retries.
-    MonoTime popped_at;
+    MonoTime submitted_at;
     size_t message_count;  // Number of messages not yet acked or nacked.
     std::shared_ptr<std::atomic<bool>> dropped;
     ConsumeBatchPtr batch{};
@@ -77,7 +78,8 @@ class PopMode final {
   size_t FreeCapacity() const;
   void ScheduleReceive();
   void ReceiveMessages();
-  void Submit(std::vector<ReceivedMessage>& messages);
+  void OnReceived(std::vector<ReceivedMessage>& messages);
+  void Submit(const MessageQueue& queue, std::vector<ReceivedMessage> messages, MonoTime popped_at);
   void Nack(const ReceivedMessage& message, int32_t delay_level);
   void AckOrNack(InFlightBatch& in_flight, const Lease& lease, MonoTime now);
   void RenewDueLeases();
@@ -94,6 +96,7 @@ class PopMode final {
   proto::GroupRetryPolicy retry_policy_;
   PopClient pop_client_;
   PopReceiver receiver_;
+  LingeringBatches lingering_;  // These messages are not in flight yet, and are never renewed.
   // Whether each subscribed topic is popped, once a broker has reported it.
   std::map<std::string, bool> uses_pop_;
   size_t broker_index_ = 0;  // The broker to query. Advances when that broker fails.

@@ -84,7 +84,13 @@ PushConsumerCore::PushConsumerCore(std::shared_ptr<ClientRuntime> runtime,
       send_backs_(
           {member_, ReconsumeTimesMax(),
            [this](const QueuePtr& queue, const ReceivedMessage& message) { Submit(queue, {message}); },
-           [this] { CheckDrained(); }}) {}
+           [this] { CheckDrained(); }}),
+      lingering_(*instance_, options_,
+                 [this](const MessageQueue& name, std::vector<ReceivedMessage> messages, MonoTime) {
+                   // The broker may have moved the queue's offset in the meantime.
+                   const QueuePtr queue = member_.queues().Find(name);
+                   if (queue && !queue->dropped()) Submit(queue, std::move(messages));
+                 }) {}
 
 Result<std::shared_ptr<PushConsumerCore>> PushConsumerCore::Start(
     const std::shared_ptr<ClientRuntime>& runtime, PushConsumerOptions options, MessageListener listener) {
@@ -222,6 +228,7 @@ void PushConsumerCore::ComputeAssignment(const std::string& topic, Completion<Qu
 
 void PushConsumerCore::Acquire(const QueuePtr& queue) {
   if (ordered_) return ordered_->Acquire(queue);
+  lingering_.Take(queue->queue());  // They are from before a move of the offset.
   queue->Start();
 }
 
@@ -235,7 +242,7 @@ void PushConsumerCore::OnMasterChanged() {
 
 void PushConsumerCore::Release(const QueuePtr& queue) {
   if (ordered_) return ordered_->Release(queue);
-  handovers_.Begin(queue, *pool_);
+  handovers_.Begin(queue, *pool_, lingering_.Take(queue->queue()));
 }
 
 void PushConsumerCore::Describe(proto::ConsumerRunningInfo& info) {
@@ -318,6 +325,7 @@ void PushConsumerCore::Shutdown(Duration drain, Completion<Done> done) {
 void PushConsumerCore::BeginDrain(Duration drain) {
   if (pop_) pop_->OnMemberChanged();
   timeout_timer_.Cancel();
+  lingering_.Clear();
   if (ordered_) ordered_->Reconcile();
   pool_->StopScheduling();
   drain_timer_ = runtime_->loop().PostAt(instance_->Now() + drain, [this] { OnDrainTimeout(); });
@@ -373,7 +381,16 @@ void PushConsumerCore::OnPulled(const QueuePtr& queue, std::vector<ReceivedMessa
   if (pop_ && IsRetryTopic(queue->queue().topic)) {
     for (ReceivedMessage& message : messages) message = WithPoppedTopic(message, options_.group);
   }
-  Submit(queue, std::move(messages));
+  lingering_.Add(queue->queue(), std::move(messages));
+  FlushIfAtFetchLimit(*queue);
+}
+
+void PushConsumerCore::FlushIfAtFetchLimit(const ConsumerQueue& queue) {
+  // While the listener has other messages of the queue, finishing those may free capacity.
+  if (lingering_.count() > 0 && queue.AtFetchLimit() &&
+      lingering_.CountOf(queue.queue()) == queue.window().count()) {
+    lingering_.Flush(queue.queue());
+  }
 }
 
 void PushConsumerCore::Submit(const QueuePtr& queue, std::vector<ReceivedMessage> messages) {
@@ -425,6 +442,7 @@ void PushConsumerCore::FinishOrSendBack(std::span<const ConsumeTask> tasks) {
       }
     }
   }
+  FlushIfAtFetchLimit(*queue);
   const ConsumeStats::Outcome outcome = OutcomeOf(tasks);
   if (outcome.calls == 0) return;
   queue->RecordConsumeTime();

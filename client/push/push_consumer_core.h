@@ -10,6 +10,7 @@
 
 #include "client/group/group_member.h"
 #include "client/push/handovers.h"
+#include "client/push/lingering_batches.h"
 #include "client/push/ordered_delivery.h"
 #include "client/push/pop_mode.h"
 #include "client/push/send_backs.h"
@@ -85,6 +86,8 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
   void OnTasksDone(std::span<const ConsumeTask> tasks);
   void FinishOrSendBack(std::span<const ConsumeTask> tasks);
   void Submit(const QueuePtr& queue, std::vector<ReceivedMessage> messages);
+  // Ends the wait of a batch that has to be processed before its queue can pull again.
+  void FlushIfAtFetchLimit(const ConsumerQueue& queue);
   void ArmTimeoutScan();
   void ScanTimeouts();
   void WarnIfBlocked();
@@ -101,6 +104,7 @@ class PushConsumerCore final : public GroupConsumer, public std::enable_shared_f
   // Owned by the loop.
   std::unique_ptr<OrderedDelivery> ordered_;  // Null unless the consumer is ordered.
   SendBacks send_backs_;
+  LingeringBatches lingering_;  // Only pulled messages; PopMode has its own.
   Handovers handovers_{member_};
   size_t tasks_in_flight_ = 0;  // Tasks submitted to the pool and not yet completed.
   std::map<ConsumeTask*, UniqueFunction<void(proto::Command)>> direct_calls_;

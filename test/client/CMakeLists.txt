@@ -48,6 +48,7 @@ orbitmq_test(NAME served_client_test
   SRCS
     failover_test.cc
     ../broker/broker_fixture.cc
+    group/batch_linger_test.cc
     group/gap_events_test.cc
     group/memory_budget_test.cc
     group/offset_reset_test.cc

@@ -80,6 +80,13 @@ struct PullConsumerOptions {
 
   // Per-queue prefetch limit on the distance between the lowest and highest offset. Range: 1 to 65535.
   int32_t queue_span_max = 4000;
+
+  // How long a message may wait for others, from any queue, so that PullConsumer::Poll() returns as many as
+  // it was asked for. The time counts from the arrival of the oldest waiting message. A poll that times out
+  // earlier returns no messages, and they keep waiting. Range: 0 to 30 s.
+  //
+  // Notifications do not wait, nor do messages that have reached a prefetch limit.
+  Millis batch_linger{0};
 };
 
 // The result of one PullConsumer::Poll(): messages, a notification, or nothing if the poll timed out.
@@ -183,7 +190,8 @@ class ORBITMQ_EXPORT PullConsumer final {
   std::vector<MessageQueue> Assignment() const;
 
   // Returns up to `messages_max` messages (which must be at least 1) or a notification, as soon as either
-  // is available. Blocks for at most `timeout`, which is capped at 1 day; 0 does not block.
+  // is available. Blocks for at most `timeout`, which is capped at 1 day; 0 does not block. To get fuller
+  // batches, set PullConsumerOptions::batch_linger.
   //
   // An unreachable server is not an error: the consumer logs the failure and keeps retrying. Returns
   // kFailedPrecondition if another Poll() is in progress, or if the consumer has never subscribed or

@@ -87,7 +87,7 @@ struct PushConsumerOptions {
   // If set, listener calls run on this executor, and the consumer starts no threads of its own.
   ListenerExecutor listener_executor{};
 
-  // Maximum number of messages per listener call. Range: 1 to 1024.
+  // Maximum number of messages per listener call. See also `batch_linger`. Range: 1 to 1024.
   int consume_batch_size = 1;
 
   // Maximum number of messages per pull request. Range: 1 to 1024.
@@ -136,6 +136,14 @@ struct PushConsumerOptions {
   // Drain timeout that the destructor passes to PushConsumer::Shutdown(). After this time, the
   // member leaves the group even if listener calls are still running. Range: 0 to 1 day.
   Millis shutdown_drain{3000};
+
+  // How long a message may wait for others from its queue, so that a listener call gets `consume_batch_size`
+  // messages. The time counts from the arrival of the oldest waiting message. Range: 0 to 30 s, and with
+  // `allow_pop` at most half of `pop_invisible_time`.
+  //
+  // A full batch does not wait, nor does one that flow control or ClientOptions::memory_bytes_max keeps from
+  // growing. Shutdown and rebalances leave the waiting messages to the queue's next owner.
+  Millis batch_linger{0};
 };
 
 // A consumer group member that delivers messages to a MessageListener. Movable, not copyable.

@@ -45,5 +45,18 @@ TEST_F(PullThreadsTest, ConcurrentCalls_PreserveOrderAndCommits) {
   EXPECT_EQ(fake_->CommittedOffset("g", steady), kCount);
 }
 
+TEST_F(PullThreadsTest, BlockedPoll_WithLinger_WakesForAFullBatchAndAtTheEndOfTheWait) {
+  const MessageQueue queue{"T", "a", 0};
+  for (int i = 0; i < 5; ++i) fake_->Store(queue, "body");
+  PullConsumer consumer = PullConsumer::Start({.client = ConsumerOptions().client,
+                                               .group = "g",
+                                               .consume_from = ConsumeFrom::kFirstOffset,
+                                               .batch_linger = Millis(50)})
+                              .value();
+  ASSERT_TRUE(consumer.Assign({queue}).ok());
+  EXPECT_EQ(consumer.Poll(Millis::max(), 3).value().messages.size(), 3u);
+  EXPECT_EQ(consumer.Poll(Millis::max(), 3).value().messages.size(), 2u);
+}
+
 }  // namespace
 }  // namespace orbitmq::client
