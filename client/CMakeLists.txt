@@ -21,6 +21,7 @@ orbitmq_module(NAME client
     message/popped_message.cc
     message/received_message.cc
     message/sharding_key.cc
+    message/test_message.cc
     message/trace_context.cc
     pop/lite_subscriber.cc
     pop/pop_client.cc

@@ -103,6 +103,7 @@ orbitmq_test(NAME test_broker_test
     config/options_test.cc
     pull/pull_consumer_test.cc
     testing/test_broker_test.cc
+    testing/test_message_test.cc
   DEPS temp_directory LIBS OrbitMQ::testing
   LABEL e2e)
 target_compile_definitions(test_broker_test PRIVATE "ORBITMQ_MQADMIN=\"$<TARGET_FILE:mqadmin>\"")
