@@ -165,6 +165,7 @@ orbitmq_module(NAME broker
     grpc/route_calls.cc
     grpc/telemetry.cc
     limit_probes.cc
+    test_controls.cc
     access/change_description.cc
     access/denied_consumers.cc
     admin/archive_admin.cc

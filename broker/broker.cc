@@ -28,10 +28,12 @@
 #include "broker/limit_probes.h"
 #include "broker/metadata/saves.h"
 #include "broker/monitoring.h"
+#include "broker/periodic_tasks.h"
 #include "broker/replication/ha_service.h"
 #include "broker/replication/second_copy.h"
 #include "broker/request_dispatcher.h"
 #include "broker/stats/deleted_unread_counter.h"
+#include "broker/test_controls.h"
 #include "common/base/strings.h"
 #include "common/env/async.h"
 #include "remoting/access/secret_reloader.h"
@@ -51,8 +53,11 @@ constexpr Duration kSlaveCatchUpTimeout = std::chrono::seconds(3);
 // dependency order.
 class BrokerProcess final : public Broker {
  public:
-  BrokerProcess(Env& env, BrokerOptions options, std::shared_ptr<FormatLevel> level)
-      : env_(env), options_(std::move(options)), executors_(env, options_.Get()->server_selector_threads) {
+  BrokerProcess(Env& env, BrokerOptions options, std::shared_ptr<FormatLevel> level, TestControls* controls)
+      : env_(env),
+        test_controls_(controls),
+        options_(std::move(options)),
+        executors_(env, options_.Get()->server_selector_threads) {
     tables_.format_level = std::move(level);
   }
   ~BrokerProcess() override;
@@ -60,7 +65,7 @@ class BrokerProcess final : public Broker {
   Status Open();
   Status Serve(std::vector<ConfigEntry> overrides);
 
-  const Endpoint& local() const override { return local_; }
+  const Endpoint& local() const override { return server_->local_endpoints().front(); }
   std::optional<Endpoint> grpc_address() const override {
     return grpc_ == nullptr ? std::nullopt : std::optional(grpc_->address());
   }
@@ -87,17 +92,18 @@ class BrokerProcess final : public Broker {
   Status StartMetricsServer();
   void StartMonitoring();
   void StartTimers();
-  void RunPeriodically(Duration period, UniqueFunction<void()> work);
 
   Async<Done> Stop(Duration timeout);
   Executor& loop() const { return *executors_.io.front(); }
+  // For signatures, whose time a peer checks or has set.
+  Env& real_env() const { return test_controls_ != nullptr ? test_controls_->real_env() : env_; }
 
   Env& env_;
+  TestControls* const test_controls_;  // Null unless a TestBroker has started this process.
   SnapshotCell<BrokerOptions> options_;
   const std::shared_ptr<LimitRegistry> limits_ =
       std::make_shared<LimitRegistry>(LimitScope::kBroker, options_.Get()->limits);
   BrokerIdentity identity_;
-  Endpoint local_;
   size_t offsets_lowered_ = 0;  // Consumer offsets that were clamped to the end of their queue at startup.
 
   RoleView
@@ -130,13 +136,7 @@ class BrokerProcess final : public Broker {
   std::unique_ptr<net::RpcServer> server_;
   std::unique_ptr<grpc::GrpcEndpoint> grpc_;  // Null unless it is listening.
   Monitoring monitoring_;
-  struct PeriodicTask {
-    Duration period{};
-    UniqueFunction<void()> work;
-    Timer timer;
-  };
-  void ScheduleNextRun(PeriodicTask& periodic);
-  std::vector<std::unique_ptr<PeriodicTask>> periodic_tasks_;
+  PeriodicTasks periodic_{env_.clock(), *executors_.housekeeping};
   Lifetime lifetime_;
 };
 
@@ -187,7 +187,7 @@ Status BrokerProcess::Open() {
   clients_ = std::make_unique<ClientTable>(env_.clock(), (*limits_)[Limit::kClientMemory]);
   parked_requests_ = std::make_unique<ParkedRequests>(
       env_, *executors_.housekeeping, PointersTo(executors_.io), (*limits_)[Limit::kParkedRequests]);
-  auto bucket = OpenArchiveBucket(env_, *options);
+  auto bucket = OpenArchiveBucket(real_env(), *options);
   if (!bucket.ok()) return bucket.status().Annotate("tieredStoreUrl");
   if (Status compatible = ElectionFiles::CheckMode(env_, *options); !compatible.ok()) return compatible;
   if (Status created = BrokerTables::PrepareDataDirectory(env_.files(), *options); !created.ok())
@@ -214,6 +214,7 @@ Status BrokerProcess::Open() {
   const Status loaded = tables_.Load({env_, *executors_.disk, *executors_.admin, options_, identity_,
                                       *clients_, *stats_, *limits_, read_pool_, *store_, confirmed});
   if (!loaded.ok()) return loaded;
+  if (test_controls_ != nullptr) test_controls_->Attach(*tables_.services);
   StartArchive({env_, options_, identity_, role_view_, tables_}, *std::move(bucket), store_->archive());
   // An outdated broker no longer learns what it must retain.
   store_->AddDeletionListener("this outdated broker version", [this](store::ExpiringSegment segment) {
@@ -301,6 +302,7 @@ void BrokerProcess::Register(const HandlerRow& row, size_t& reader) {
     runs_on = executors_.read[reader++ % executors_.read.size()].get();
   if (row.runs_on == ExecutionClass::kAdmin) runs_on = executors_.admin.get();
   server_->Handle(row.request, runs_on, [this, &row, runs_on](net::ServerRequest request) {
+    if (test_controls_ != nullptr && test_controls_->RejectsSend(request)) return;
     dispatcher_->Dispatch(row, runs_on, std::move(request));
   });
 }
@@ -342,17 +344,16 @@ Status BrokerProcess::Listen() {
     if (access_ != nullptr) access_->PeerClosed(*peer);
   });
   if (Status started = server_->Start(); !started.ok()) return started;
-  local_ = server_->local_endpoints().front();
   // The port differs only if listenPort is 0. Updating identity_ cannot race with requests, because no client
   // knows the port yet.
-  if (local_.port != port) FillIdentity(local_.port);
+  if (local().port != port) FillIdentity(local().port);
   return StartGrpcEndpoint();
 }
 
 Status BrokerProcess::StartGrpcEndpoint() {
   auto endpoint = grpc::GrpcEndpoint::Start(
-      {env_, options_, identity_, *tables_.topics, *tables_.groups, *limits_, *stats_, replica_->routes,
-       *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest,
+      {env_, real_env().clock(), options_, identity_, *tables_.topics, *tables_.groups, *limits_, *stats_,
+       replica_->routes, *replica_->rpc, replica_->deps.tls, *server_, access_.get(), KindOfRequest,
        [this] { return role_view_.isolated() || tables_.format_level->outdated(); },
        [this] { return role_view_.awaits_controllers() || tables_.users->unusable(); }},
       PointersTo(executors_.io));
@@ -469,25 +470,12 @@ Status BrokerProcess::Serve(std::vector<ConfigEntry> overrides) {
   return {};
 }
 
-void BrokerProcess::ScheduleNextRun(PeriodicTask& periodic) {
-  periodic.timer =
-      executors_.housekeeping->PostAt(env_.clock().Monotonic() + periodic.period, [this, &periodic] {
-        periodic.work();
-        ScheduleNextRun(periodic);
-      });
-}
-
-void BrokerProcess::RunPeriodically(Duration period, UniqueFunction<void()> work) {
-  periodic_tasks_.push_back(std::make_unique<PeriodicTask>(PeriodicTask{period, std::move(work), {}}));
-  ScheduleNextRun(*periodic_tasks_.back());
-}
-
 void BrokerProcess::StartTimers() {
   const auto options = options_.Get();
   const SaveStep save = std::bind_front(&UserTable::Flush, tables_.users.get());
   certificates_.WatchClusterKey([save] { SaveSequentially({save, save}, {}); });  // Twice, for the .bak file.
   limits_->StartMonitor(env_, *executors_.housekeeping);
-  RunPeriodically(kSampleInterval, [this] {
+  periodic_.Add(kSampleInterval, [this] {
     stats_->Sample();
     const bool master = role_view_.state() == RoleView::State::kMaster;
     topic_retention_->Poll(
@@ -496,15 +484,15 @@ void BrokerProcess::StartTimers() {
     store_->archive().Poll();
     tables_.quota_ledger->Sample();
   });
-  RunPeriodically(kSweepInterval, [this] {
+  periodic_.Add(kSweepInterval, [this] {
     handlers_->clients.Sweep();
     executors_.disk->Post([this] { deleted_unread_->Scan(); });
     if (role_view_.state() == RoleView::State::kMaster) draining_queues_->RemoveDrained();
     executors_.admin->Post([this] { handlers_->Sweep(); });
   });
-  if (access_) RunPeriodically(std::chrono::seconds(1), [this] { access_->CloseOverdueConnections(); });
-  RunPeriodically(options->flush_consumer_offset_interval, [this] { tables_.offsets->Flush({}); });
-  RunPeriodically(options->flush_delay_offset_interval, [this] { tables_.services->Save({}); });
+  if (access_) periodic_.Add(std::chrono::seconds(1), [this] { access_->CloseOverdueConnections(); });
+  periodic_.Add(options->flush_consumer_offset_interval, [this] { tables_.offsets->Flush({}); });
+  periodic_.Add(options->flush_delay_offset_interval, [this] { tables_.services->Save({}); });
 }
 
 std::string BrokerProcess::boot_line() const {
@@ -559,7 +547,7 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
   // Consumption and delivery have stopped, so these files are final.
   const Result<Done> saved = co_await Await<Done>([&](auto done) {
     executors_.housekeeping->Post([this, done = std::move(done)]() mutable {
-      for (auto& periodic : periodic_tasks_) periodic->timer.Cancel();
+      periodic_.Cancel();
       tables_.Save(std::move(done));
     });
   });
@@ -579,7 +567,8 @@ Async<Done> BrokerProcess::Stop(Duration timeout) {
 }  // namespace
 
 Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
-                                              std::vector<ConfigEntry> overrides) {
+                                              std::vector<ConfigEntry> overrides,
+                                              TestControls* test_controls) {
   options.second_copy = LoadSecondCopy(env.files(), options);
   const auto level = PrepareFormatLevel(env, options);
   if (!level.ok()) return level.status();
@@ -590,7 +579,7 @@ Result<std::unique_ptr<Broker>> Broker::Start(Env& env, BrokerOptions options,
   if (Status s = net::ResolveAccessOptions(env.files(), options.tls, options.access); !s.ok()) return s;
   if (Status s = net::CheckExposure(ExposureOf(options)); !s.ok()) return s;
   if (const auto warning = AdvertisedAddressWarning(options, env.identity())) env.log().Warn(*warning);
-  auto broker = std::make_unique<BrokerProcess>(env, std::move(options), *level);
+  auto broker = std::make_unique<BrokerProcess>(env, std::move(options), *level, test_controls);
   if (Status opened = broker->Open(); !opened.ok()) return opened;
   if (Status serving = broker->Serve(std::move(overrides)); !serving.ok()) return serving;
   return std::unique_ptr<Broker>(std::move(broker));

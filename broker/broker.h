@@ -14,6 +14,8 @@
 
 namespace orbitmq::broker {
 
+class TestControls;
+
 // A broker: stores messages and serves producers, consumers and administrators.
 //
 // Threads: Start and the destructor must not run on one of the broker's executors. All other methods may be
@@ -24,9 +26,11 @@ class Broker {
   // NameServers. Blocks until recovery completes. Errors: kAlreadyExists (port or data directory in use),
   // kInvalidArgument (names the option), kIoError, kCorrupt (names the file).
   // `overrides` are the environment variables and --set entries that `options` already reflects. The broker
-  // needs them to report which run-time changes a restart would undo.
+  // needs them to report which run-time changes a restart would undo. With `test_controls`, which must
+  // outlive the broker, `env` must be theirs.
   static Result<std::unique_ptr<Broker>> Start(Env& env, BrokerOptions options,
-                                               std::vector<ConfigEntry> overrides = {});
+                                               std::vector<ConfigEntry> overrides = {},
+                                               TestControls* test_controls = nullptr);
   // Closes everything immediately, as a crash would. For a clean shutdown, call Shutdown first.
   virtual ~Broker() = default;
 

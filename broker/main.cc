@@ -7,6 +7,7 @@
 #include <climits>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -21,11 +22,13 @@
 #include "broker/config/advertised_address.h"
 #include "broker/config/level_defaults.h"
 #include "broker/config/restart_check.h"
+#include "broker/test_controls.h"
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
 #include "common/env/posix_file_system.h"
 #include "common/env/time_zone.h"
 #include "common/process/child_process.h"
+#include "common/process/control_socket.h"
 #include "common/process/cpu_quota.h"
 #include "common/process/file_logger.h"
 #include "common/process/flags.h"
@@ -404,8 +407,15 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
   net::WarnOfExposedSecrets(*env, {options.access, options.tls, options.config_file});
   const Duration registration_timeout = StartupRegistrationTimeout(options);
   options.request_exit = process::RaiseStopSignal;  // The failed store then makes the shutdown fail.
-  auto broker = Broker::Start(*env, std::move(options), std::move(overrides));
+  auto control_socket = FLAGS_standalone ? process::ControlSocket::Inherit(*env) : nullptr;
+  const auto controls =
+      control_socket ? std::make_unique<TestControls>(*env, options.store_path_root_dir) : nullptr;
+  const auto run_command = std::bind_front(&TestControls::Run, controls.get());
+  if (controls) control_socket->RunOne(run_command);  // Sets the clock, which a restart must not set back.
+  auto broker = Broker::Start(controls ? controls->env() : *env, std::move(options), std::move(overrides),
+                              controls.get());
   if (!broker.ok()) return Fail(log, broker.status());
+  if (controls) control_socket->Serve(run_command);
   // Scripts wait for "boot success" and then start sending. Print both lines only after both servers are
   // serving and registration with the NameServers has succeeded or failed.
   (*broker)->AwaitRegistration(registration_timeout);
@@ -422,6 +432,7 @@ int Serve(process::FileLogger& log, BrokerOptions options, std::vector<ConfigEnt
 
   process::WaitForStop(log);
   log.Info("stopping on a signal");
+  control_socket.reset();
   console.reset();  // It has no data to lose.
   const std::optional<Status> stopped = process::StopAndWait(
       env->clock(), kShutdownTimeout + std::chrono::seconds(1),

@@ -49,6 +49,7 @@ class DelayQueues final : public MasterService {
   void End() override;
   SegmentUse PrepareSegmentDeletion(const SegmentRange& file) override;
   void Arrived(const store::Arrival& arrival) override;
+  void TimeSkipped(Duration /*span*/) override { SignalLevels(); }
   void Save(Completion<Done> done) override;
   Status ClampToLog(store::MessageStore& store) override;
   void Serve(net::ServerRequest request) override;

@@ -20,6 +20,7 @@ namespace orbitmq::broker::grpc {
 // a broker's handlers. Threads: any.
 struct GrpcContext {
   Env& env;
+  const Clock& signature_clock;  // The clock of `env`, unless a test can advance that.
   const SnapshotCell<BrokerOptions>& options;
   const BrokerIdentity& identity;
   const TopicTable& topics;

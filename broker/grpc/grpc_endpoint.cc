@@ -305,7 +305,7 @@ Result<net::PrincipalRef> GrpcEndpoint::Authenticate(net::GrpcCall& call) {
   const std::string& time = metadata[kDateTimeKey];
   const std::optional<int64_t> signed_at = ParseSignatureTime(time);
   // A telemetry stream keeps its signature for as long as it is open.
-  const Clock& clock = context_.env.clock();
+  const Clock& clock = context_.signature_clock;
   const int64_t began_ms = clock.WallMillis() - (clock.Monotonic() - call.head().began) / Millis(1);
   const net::Authenticator::Claim claim{
       .peer = *call.peer(),

@@ -192,6 +192,13 @@ void PopService::Fetched(const std::string& topic) {
   if (arrivals_.Arrived(topic)) Signal();
 }
 
+void PopService::TimeSkipped(Duration span) {
+  CHECK_ON(deps_.executor);
+  if (term_ == nullptr) return;
+  term_->tracker.ShortenInvisibleTimes(span);
+  step_task_.Signal();
+}
+
 void PopService::Save(Completion<Done> done) {
   if (done) done(Done{});
 }

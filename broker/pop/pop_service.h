@@ -47,6 +47,7 @@ class PopService final : public MasterService {
   SegmentUse PrepareSegmentDeletion(const SegmentRange& file) override;
   bool never_used() const override { return !activated_.load(); }
   void Arrived(const store::Arrival& arrival) override;
+  void TimeSkipped(Duration span) override;
   void Fetched(const std::string& topic) override;
   void Save(Completion<Done> done) override;
   std::span<const int32_t> codes() const override;

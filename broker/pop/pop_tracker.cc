@@ -207,6 +207,22 @@ void PopTracker::PutUnlogged(PopQueue& queue, int64_t offset, const InFlightMess
   Insert(queue, {{offset, offset + 1}, message});
 }
 
+// The messages leave their consumer's window, which would take their expiry for a sign of overload.
+void PopTracker::ShortenInvisibleTimes(Duration span) {
+  const MonoTime now = context_.service.env.clock().Monotonic();
+  for (auto& [id, queue] : queues_) {
+    std::vector<InFlightRun> runs;
+    for (const auto& [end, run] : queue.in_flight) {
+      const InFlightMessage& message = run.message;
+      if (message.due != kNever && message.due > now && message.lease.holder == nullptr) runs.push_back(run);
+    }
+    for (InFlightRun& run : runs) {
+      run.message.due = std::max(now, run.message.due - span);
+      Insert(queue, run);
+    }
+  }
+}
+
 void PopTracker::Insert(PopQueue& queue, const InFlightRun& run) {
   if (run.offsets.begin < queue.next) Erase(queue, run.offsets);
   IndexRun(queue, run);

@@ -197,6 +197,9 @@ class PopTracker final {
   void Put(PopQueue& queue, std::span<const int64_t> offsets, const InFlightMessage& message);
   // Like Put, but not journaled, so a restart may lose the change.
   void PutUnlogged(PopQueue& queue, int64_t offset, const InFlightMessage& message);
+  // Makes all messages without a lease due `span` earlier. It is not journaled, because a replay measures
+  // the age of an entry by the wall clock, which has advanced by as much.
+  void ShortenInvisibleTimes(Duration span);
   void Remove(PopQueue& queue, OffsetRun offsets);
   void Remove(PopQueue& queue, int64_t offset) { Remove(queue, {offset, offset + 1}); }
   // Forgets the queue, so that pops start again at its committed offset.

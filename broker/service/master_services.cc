@@ -2,6 +2,7 @@
 #include "broker/service/master_services.h"
 
 #include <algorithm>
+#include <barrier>
 #include <utility>
 
 #include "broker/metadata/offset_removal.h"
@@ -91,6 +92,23 @@ void MasterServices::DrainFrom(size_t index, Task then) {
 
 void MasterServices::Stop() {
   for (const Entry& entry : services_) entry.executor->Stop();
+}
+
+void MasterServices::SkipTime(Duration span, Task advance_clock) {
+  const auto all = std::make_shared<std::barrier<>>(std::ssize(services_) + 1);
+  for (const Entry& entry : services_) {
+    const bool posted = entry.executor->Post([all, span, service = entry.service.get()] {
+      all->arrive_and_wait();  // All have paused.
+      all->arrive_and_wait();  // The clock has advanced.
+      service->TimeSkipped(span);
+      all->arrive_and_drop();
+    });
+    if (!posted) all->arrive_and_drop();
+  }
+  all->arrive_and_wait();
+  advance_clock();
+  all->arrive_and_wait();
+  all->arrive_and_wait();
 }
 
 void MasterServices::Arrived(const store::Arrival& arrival) {

@@ -95,6 +95,8 @@ class MasterService {
   virtual void Arrived(const store::Arrival& arrival) = 0;
   // Called on any thread when a download of archived messages has ended. Must not block.
   virtual void Fetched(const std::string& /*topic*/) {}
+  // Called on the service's executor when a test has advanced the wall clock, but not the monotonic one.
+  virtual void TimeSkipped(Duration /*span*/) {}
   // Persists the service's progress if it has changed. `done` (may be empty) gets kIoError if a restart would
   // find an older state.
   virtual void Save(Completion<Done> done) = 0;
@@ -160,6 +162,9 @@ class MasterServices final {
   void WhenDrained(Task then);
   // Stops the services' executors and waits for their running tasks.
   void Stop();
+  // Pauses all services, calls `advance_clock`, and tells them. So nothing that a service schedules by the
+  // new time is moved again. Blocks; do not call it on a service's executor or concurrently with Stop.
+  void SkipTime(Duration span, Task advance_clock);
 
   // Routes a request to the service that handles its code.
   void Serve(net::ServerRequest request);

@@ -50,6 +50,7 @@ class Timers final : public MasterService {
   void WhenDrained(Task then) override;
   SegmentUse PrepareSegmentDeletion(const SegmentRange& file) override;
   void Arrived(const store::Arrival& arrival) override;
+  void TimeSkipped(Duration /*span*/) override { step_task_.Signal(); }
   void Save(Completion<Done> done) override;
   Status ClampToLog(store::MessageStore& store) override;
   std::span<const int32_t> codes() const override;

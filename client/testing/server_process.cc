@@ -2,13 +2,16 @@
 #include "client/testing/server_process.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
@@ -25,6 +28,7 @@ namespace {
 
 constexpr size_t kLinesKept = 200;
 constexpr Millis kStopTimeout{12'000};  // The server's own shutdown timeout is 11 s.
+constexpr std::chrono::days kClockLeadMax{3650};
 
 // The watchdog reads the pid of each server that starts; an empty line means that no server is running. It
 // gets EOF when the test process exits. If deleting the directory fails, it retries after 1 s, because a
@@ -36,8 +40,9 @@ while read -r line; do server=$line; done
 rm -rf -- "$1" || { sleep 1; rm -rf -- "$1"; })";
 
 // The launcher reports its pid to the watchdog before it execs the server, so the watchdog knows of every
-// server.
-constexpr char kLauncherScript[] = R"(echo $$ >&3; exec "$@" 3>&-)";
+// server. The variable makes the server read commands (common/process/control_socket.h). Unlike a flag, it
+// does not keep an older server from starting.
+constexpr char kLauncherScript[] = R"(echo $$ >&3; export ORBITMQ_TEST_CONTROLS=1; exec "$@" 3>&-)";
 
 Status IoError(std::string_view what, int error) {
   return Status(StatusCode::kIoError, std::string(what) + ": " + std::strerror(error));
@@ -126,6 +131,8 @@ std::filesystem::path TempRoot() {
   return !error && space.available >= kFreeBytesMin && access(kInMemory, W_OK) == 0 ? kInMemory : "/tmp";
 }
 
+std::string ClockCommand(Millis lead) { return "clock " + std::to_string(lead.count()); }
+
 std::string PortOf(const std::string& address) { return address.substr(address.rfind(':') + 1); }
 
 }  // namespace
@@ -191,23 +198,35 @@ Status ServerProcess::Start() {
                       : console_url_.empty() ? "--console=127.0.0.1:0"
                                              : "--console=127.0.0.1:" + PortOf(console_url_));
   if (Status launched = Launch(arguments); !launched.ok()) return launched;
-  return AwaitReady();
+  if (Status ready = AwaitReady(); !ready.ok()) return ready;
+  takes_commands_ = AwaitAnswers(Millis(0)).ok();  // The server answers the first command before it starts.
+  return clock_lead() == Millis(0) ? Status() : CheckTakesCommands();
 }
 
 Status ServerProcess::Launch(const std::vector<std::string>& arguments) {
   const auto output = NewSocketPair();
   if (!output.ok()) return output.status();
-  // The server's stdin is empty.
-  const int dev_null = MoveToHighDescriptor(open("/dev/null", O_RDONLY | O_CLOEXEC));
-  const auto server = Spawn(arguments, {dev_null, output->child_end, output->child_end, watchdog_socket_});
+  const auto input = NewSocketPair();
+  if (!input.ok()) {
+    close(output->child_end);
+    close(output->parent_end);
+    return input.status();
+  }
+  const auto server =
+      Spawn(arguments, {input->child_end, output->child_end, output->child_end, watchdog_socket_});
   close(output->child_end);
-  close(dev_null);
+  close(input->child_end);
   if (!server.ok()) {
+    close(input->parent_end);
     close(output->parent_end);
     return server.status();
   }
   server_ = *server;
   output_ = output->parent_end;
+  commands_ = input->parent_end;
+  unanswered_count_ = 0;
+  frozen_ = false;
+  SendCommand(ClockCommand(clock_lead()));
   {
     const MutexLock lock(mutex_);
     output_closed_ = false;
@@ -298,7 +317,8 @@ Status ServerProcess::Signal(int signal) {
   const MutexLock control(control_mutex_);
   if (server_ == 0) return Status(StatusCode::kFailedPrecondition, "the broker is not running");
   if (kill(server_, signal) != 0) return IoError("cannot signal the broker", errno);
-  if (signal == SIGSTOP) {
+  frozen_ = signal == SIGSTOP;
+  if (frozen_) {
     // Wait until the server has actually stopped. Until then, some of its threads could still respond.
     siginfo_t info;
     while (waitid(P_PID, static_cast<id_t>(server_), &info, WSTOPPED | WEXITED | WNOWAIT) != 0) {
@@ -306,6 +326,66 @@ Status ServerProcess::Signal(int signal) {
     }
   }
   return {};
+}
+
+Status ServerProcess::Command(const std::string& command) {
+  const MutexLock control(control_mutex_);
+  if (Status s = CheckTakesCommands(); !s.ok()) return s;
+  SendCommand(command);
+  return AwaitAnswers(start_timeout_);
+}
+
+Status ServerProcess::AdvanceClock(Millis span) {
+  const MutexLock control(control_mutex_);
+  if (const Millis span_max = kClockLeadMax - clock_lead(); span < Millis(0) || span > span_max) {
+    return Status(StatusCode::kInvalidArgument, "span is " + std::to_string(span.count()) +
+                                                    " ms; it must be 0.." + std::to_string(span_max.count()) +
+                                                    ", because the clock can be at most 3650 days ahead");
+  }
+  if (Status s = server_ == 0 ? Status() : CheckTakesCommands(); !s.ok()) return s;
+  // Even without an answer, because the server may still run the command.
+  clock_lead_.store(clock_lead() + span);
+  if (server_ == 0) return {};
+  SendCommand(ClockCommand(clock_lead()));
+  return AwaitAnswers(start_timeout_);
+}
+
+Status ServerProcess::CheckTakesCommands() const {
+  if (server_ == 0) return Status(StatusCode::kFailedPrecondition, "the broker is not running");
+  if (frozen_) return Status(StatusCode::kFailedPrecondition, "the broker is frozen; call Thaw first");
+  if (takes_commands_) return {};
+  return Status(StatusCode::kNotSupported,
+                program_ +
+                    " has no test controls; use the mqbroker of this library's version, and do not "
+                    "redirect its standard input");
+}
+
+// A failure shows as a missing answer.
+void ServerProcess::SendCommand(const std::string& command) {
+  const std::string line = command + "\n";
+  (void)send(commands_, line.data(), line.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  ++unanswered_count_;
+}
+
+// Returns the outcome of the last command. Earlier ones are unanswered only if they have timed out.
+Status ServerProcess::AwaitAnswers(Millis timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  char answer = 0;
+  while (unanswered_count_ > 0) {
+    const Millis left = std::chrono::ceil<Millis>(deadline - std::chrono::steady_clock::now());
+    pollfd readable = {.fd = commands_, .events = POLLIN, .revents = 0};
+    const int ready = poll(&readable, 1, static_cast<int>(std::max(left, Millis(0)).count()));
+    if (ready < 0 && errno == EINTR) continue;
+    if (ready < 0) return IoError("cannot wait for the broker", errno);
+    if (ready == 0) {
+      return Status(StatusCode::kTimeout, "the broker did not respond in " + std::to_string(timeout.count()) +
+                                              " ms; output:\n" + output());
+    }
+    if (recv(commands_, &answer, 1, MSG_DONTWAIT) != 1)
+      return Status(StatusCode::kUnavailable, "the broker has exited; output:\n" + output());
+    --unanswered_count_;
+  }
+  return answer == '+' ? Status() : Status(StatusCode::kNotSupported, program_ + " rejected the command");
 }
 
 bool ServerProcess::WaitForExit(Millis timeout) {
@@ -323,6 +403,8 @@ int ServerProcess::Reap() {
   if (reader_.joinable()) reader_.join();
   close(output_);
   output_ = -1;
+  close(commands_);
+  commands_ = -1;
   return status;
 }
 

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <string>
@@ -40,6 +41,11 @@ class ServerProcess final {
   Status Stop();
   Status Kill();
   Status Signal(int signal);
+  // Sends one of the commands of broker/test_controls.h, and waits until it has taken effect.
+  Status Command(const std::string& command);
+  // If the server is not running, this takes effect when it starts.
+  Status AdvanceClock(Millis span);
+  Millis clock_lead() const { return clock_lead_.load(); }
 
   // Whether this process created the object. False in a forked child.
   bool owned_by_this_process() const;
@@ -58,6 +64,9 @@ class ServerProcess final {
   // the server is about to exit.
   int Reap() ORBITMQ_REQUIRES(control_mutex_);
   Status StopLocked() ORBITMQ_REQUIRES(control_mutex_);
+  Status CheckTakesCommands() const ORBITMQ_REQUIRES(control_mutex_);
+  void SendCommand(const std::string& command) ORBITMQ_REQUIRES(control_mutex_);
+  Status AwaitAnswers(Millis timeout) ORBITMQ_REQUIRES(control_mutex_);
   void ReadOutput(int output);
   void OnOutputLine(std::string_view line);
 
@@ -77,6 +86,11 @@ class ServerProcess final {
   pid_t server_ ORBITMQ_GUARDED_BY(control_mutex_) = 0;  // 0 if the server is not running.
   int output_ ORBITMQ_GUARDED_BY(control_mutex_) = -1;
   std::thread reader_ ORBITMQ_GUARDED_BY(control_mutex_);
+  int commands_ ORBITMQ_GUARDED_BY(control_mutex_) = -1;  // The other end is the server's standard input.
+  int unanswered_count_ ORBITMQ_GUARDED_BY(control_mutex_) = 0;
+  bool takes_commands_ ORBITMQ_GUARDED_BY(control_mutex_) = false;
+  bool frozen_ ORBITMQ_GUARDED_BY(control_mutex_) = false;
+  std::atomic<Millis> clock_lead_{Millis(0)};  // Written under `control_mutex_`.
 
   mutable Mutex mutex_;
   Condition changed_;

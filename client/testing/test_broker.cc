@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <utility>
 
 #include <dlfcn.h>
@@ -15,6 +16,7 @@
 #include "client/testing/server_process.h"
 #include "orbitmq/admin_client.h"
 #include "orbitmq/testing.h"
+#include "remoting/protocol/codes.h"
 
 namespace orbitmq {
 namespace {
@@ -120,6 +122,7 @@ Result<std::string> Configuration(std::map<std::string, std::string> settings) {
   settings.emplace("grpcServerPort", "0");
   settings.emplace("mappedFileSizeCommitLog", "67108864");
   settings.emplace("diskSpaceWarningLevelRatio", "100");
+  settings.emplace("clockJumpDelay", "86400000");  // So that AdvanceClock expires no messages.
   std::string text;
   for (const auto& [name, value] : settings) {
     if ((name + value).find('\n') != std::string::npos) {
@@ -156,6 +159,22 @@ Status CheckUsable(const std::unique_ptr<ServerProcess>& server) {
   return Status(StatusCode::kFailedPrecondition,
                 server != nullptr ? "the broker was started before fork() and belongs to the parent process"
                                   : "this object was moved from and can no longer be used");
+}
+
+// Returns the response that a producer reports as `code`.
+std::optional<int32_t> ResponseCodeOf(StatusCode code) {
+  using proto::ResponseCode;
+  constexpr std::pair<StatusCode, int32_t> kResponses[] = {
+      {StatusCode::kBusy, ResponseCode::kSystemBusy},
+      {StatusCode::kUnavailable, ResponseCode::kServiceNotAvailable},
+      {StatusCode::kInternal, ResponseCode::kSystemError},
+      {StatusCode::kNotFound, ResponseCode::kTopicNotExist},
+      {StatusCode::kPermissionDenied, ResponseCode::kNoPermission},
+      {StatusCode::kInvalidArgument, ResponseCode::kMessageIllegal}};
+  for (const auto& [status, response] : kResponses) {
+    if (status == code) return response;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -229,6 +248,35 @@ Status TestBroker::Thaw() {
   const Status usable = CheckUsable(server_);
   return usable.ok() ? server_->Signal(SIGCONT) : usable;
 }
+
+Status TestBroker::AdvanceClock(Millis span) {
+  const Status usable = CheckUsable(server_);
+  return usable.ok() ? server_->AdvanceClock(span).Annotate("TestBroker::AdvanceClock") : usable;
+}
+
+WallTime TestBroker::Now() const {
+  return Timestamp(std::chrono::system_clock::now()) +
+         (server_ != nullptr ? server_->clock_lead() : Millis(0));
+}
+
+Status TestBroker::FailNextSends(int32_t count, StatusCode code) {
+  if (Status usable = CheckUsable(server_); !usable.ok()) return usable;
+  const std::optional<int32_t> response = ResponseCodeOf(code);
+  Status status;
+  if (count < 0) {
+    status = {StatusCode::kInvalidArgument, "count is " + std::to_string(count) + "; it must be 0 or more"};
+  } else if (!response) {
+    status = {
+        StatusCode::kInvalidArgument,
+        "a broker cannot respond with " + std::string(StatusCodeName(code)) +
+            "; use kBusy, kUnavailable, kInternal, kNotFound, kPermissionDenied or kInvalidArgument, or "
+            "call Freeze to cause a timeout"};
+  } else {
+    status = server_->Command("fail " + std::to_string(count) + " " + std::to_string(*response));
+  }
+  return status.Annotate("TestBroker::FailNextSends");
+}
+
 std::string TestBroker::output() const { return server_ != nullptr ? server_->output() : std::string(); }
 
 }  // namespace orbitmq

@@ -103,6 +103,7 @@ orbitmq_test(NAME test_broker_test
     config/options_test.cc
     pull/pull_consumer_test.cc
     testing/test_broker_test.cc
+    testing/test_controls_test.cc
     testing/test_message_test.cc
   DEPS temp_directory LIBS OrbitMQ::testing
   LABEL e2e)

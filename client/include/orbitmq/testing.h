@@ -87,7 +87,8 @@ class ORBITMQ_EXPORT TestBroker final {
   // - kResourceExhausted: a thread could not be created.
   static Result<TestBroker> Start(TestBrokerOptions options = {});
 
-  // Move constructor. Methods of the moved-from object return kFailedPrecondition or an empty string.
+  // Move constructor. Methods of the moved-from object return kFailedPrecondition or an empty string,
+  // and Now() returns the system's time.
   TestBroker(TestBroker&&) noexcept;
 
   // Destroys this object's broker as the destructor does, then takes over the other one.
@@ -133,6 +134,42 @@ class ORBITMQ_EXPORT TestBroker final {
 
   // Resumes the broker after Freeze(). Returns kFailedPrecondition if the broker is not running.
   Status Thaw();
+
+  // Moves the broker's clock forward by `span`. Delayed messages, retries and the invisible times of popped
+  // messages that fall due within `span` do so now, and consumers receive them shortly afterwards. Only what
+  // the broker already has is affected: a listener's failure reaches it after the listener has returned.
+  //
+  // The clock keeps running and stays ahead, also across Restart(). It determines store times and the meaning
+  // of Message::deliver_at; see Now(). Timeouts, heartbeats, locks, transaction checks and the clients' own
+  // timers keep their pace, and stored messages do not expire earlier. The broker need not be running.
+  //
+  // Errors:
+  //
+  // - kInvalidArgument: `span` is negative, or the clock would be more than 3,650 days ahead.
+  // - kFailedPrecondition: the broker is frozen.
+  // - kNotSupported: `mqbroker` is too old, or a wrapper script has replaced its standard input.
+  // - kUnavailable, kTimeout: the broker has exited, or did not respond within `start_timeout`.
+  Status AdvanceClock(Millis span);
+
+  // Returns the time by the broker's clock: that of the system plus all advances.
+  WallTime Now() const;
+
+  // Makes the broker reject the next `count` send requests without storing them. Each attempt of a producer
+  // is one request, and so is a batch, explicit or automatic. Replies, traces and the messages that consumers
+  // send back are not affected. The call replaces an earlier one, so a `count` of 0 ends the failures, as
+  // does Restart().
+  //
+  // `code` is what the producer gets, and determines whether it tries again:
+  //
+  // - kBusy, kUnavailable: until its timeout.
+  // - kInternal, kNotFound: up to ProducerOptions::retries times. After kInternal, the outcome is unknown.
+  // - kPermissionDenied, kInvalidArgument: never.
+  //
+  // After kNotFound or kInvalidArgument, it splits an automatic batch and sends the parts again.
+  //
+  // Fails with kInvalidArgument for any other code or a negative count, with kFailedPrecondition if the
+  // broker is not running, and otherwise like AdvanceClock().
+  Status FailNextSends(int32_t count, StatusCode code);
 
   // Returns up to the last 200 lines of output since the broker was last started. Print them when a test
   // fails.

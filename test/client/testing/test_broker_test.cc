@@ -116,8 +116,9 @@ TEST_F(TestBrokerTest, Restart_AfterACrashOrAStop_KeepsAddressAndMessages) {
 TEST_F(TestBrokerTest, MovedFrom_ReturnsError) {
   TestBroker from = TestBroker::Start().value();
   const TestBroker broker = std::move(from);
-  for (const Status& status : {from.Stop(), from.Kill(), from.Restart(), from.Freeze(), from.Thaw(),
-                               from.SetUpLiteTopics("T", "g")}) {
+  for (const Status& status :
+       {from.Stop(), from.Kill(), from.Restart(), from.Freeze(), from.Thaw(), from.SetUpLiteTopics("T", "g"),
+        from.AdvanceClock(Millis(1)), from.FailNextSends(1, StatusCode::kBusy)}) {
     EXPECT_EQ(status.code(), StatusCode::kFailedPrecondition) << status.ToString();
   }
   EXPECT_EQ(from.namesrv_addr() + from.output(), "");
