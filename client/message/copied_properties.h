@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <algorithm>
 #include <string>
-#include <string_view>
 
 #include "common/message/consume_failure.h"
+#include "common/message/delivery_properties.h"
 #include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "orbitmq/message.h"
@@ -15,18 +14,6 @@ namespace orbitmq::client {
 // Returns the properties that a new message inherits from a stored one: those of the application and the
 // sharding key, but none that tell how the original was delivered.
 inline Properties CopiedProperties(Properties properties) {
-  // Applications may set these properties, but a copy that inherited them would be delayed, dispatched to the
-  // same light queues, fail its checksum, or pass for a retry or a mirror's copy.
-  static constexpr std::string_view kDeliveryProperties[] = {property::kInnerMultiDispatch,
-                                                             property::kStartDeliverTime,
-                                                             property::kCheckImmunityTime,
-                                                             property::kTransactionId,
-                                                             property::kTransactionCheckTimes,
-                                                             property::kInnerNum,
-                                                             property::kInnerBase,
-                                                             kLiteTopicProperty,
-                                                             "ORIGIN_GROUP",
-                                                             "MIRRORED_FROM"};
   if (properties.contains(property::kFailureReconsumeTimes)) {
     std::string encoded = PropertiesFromMap(properties);
     RemoveFailure(encoded);
@@ -34,8 +21,9 @@ inline Properties CopiedProperties(Properties properties) {
   }
   std::erase_if(properties, [](const auto& entry) {
     const std::string& name = entry.first;
-    return !CheckUserProperty(name, entry.second).ok() || name.starts_with("ORBITMQ_") ||
-           std::ranges::count(kDeliveryProperties, name) > 0;
+    // With the last three, the message would go to the original's light queues, or pass for a dead letter.
+    return !CheckUserProperty(name, entry.second).ok() || IsDeliveryProperty(name) ||
+           name == property::kInnerMultiDispatch || name == kLiteTopicProperty || name == "ORIGIN_GROUP";
   });
   return properties;
 }

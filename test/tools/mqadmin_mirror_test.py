@@ -53,7 +53,8 @@ def half_message(site, body):
 def copies_keep_what_consumers_see(sandbox):
     a, b, link = two_sites(sandbox)
     a.topic("t", 2, "-a", "+reserve.time=100")
-    mine = {"UNIQ_KEY": "same", "TAGS": "tag", "KEYS": "k1 k2", "__SHARDINGKEY": "key", "名": "值"}
+    mine = {"UNIQ_KEY": "same", "TAGS": "tag", "KEYS": "k1 k2", "__SHARDINGKEY": "key", "名": "值",
+            "TIMER_OWNER": "billing"}
     for born in (1234, 1_900_000_000_000, 5678):
         a.send("t", [bytes(range(256))], pairs=mine, bornTimestamp=born, flag=7)
     a.send("t", [zlib.compress(b"z" * 9000)], sysFlag=0x301)
@@ -261,9 +262,7 @@ def recreated_and_purged_sources_are_reported(sandbox):
     a.create_group("g")
     a.commit("g", "t", 4)
     link.once()
-    a.run("deleteTopic", "-c", "DefaultCluster", "-t", "t", "--yes")
-    a.topic("t")
-    a.send("t", numbered(0, 15, "new"))
+    recreate(a, 15, "new")
     assert link.remaining() == {"uncopied": 15}
     a.run("resetOffsetByTime", "-g", "g", "-t", "t", "-s", "now", "--yes")
     assert "recreated or rewound" in link.once().stderr
@@ -275,6 +274,78 @@ def recreated_and_purged_sources_are_reported(sandbox):
     a.send("t", [b"kept"])
     mirror = link.start()
     until(lambda: mirror.metric("lost_messages_total") == 7 and b.bodies("t", at=25) == [b"kept"])
+
+
+def recreate(site, count, prefix):
+    site.run("deleteTopic", "-c", "DefaultCluster", "-t", "t", "--yes")
+    site.topic("t")
+    site.send("t", numbered(0, count, prefix))
+
+
+@case
+def source_recreated_after_a_skip_is_copied_whole(sandbox):
+    a, b, link = two_sites(sandbox)
+    a.topic("t")
+    a.send("t", numbered(0, 10))
+    link.once()
+    a.send("t", [b"skipped"])
+    link.once("--skip", "t/broker-a/0/10", code=5)
+    recreate(a, 15, "new")
+    assert link.remaining() == {"uncopied": 15}
+    assert "recreated or rewound" in link.once().stderr
+    recreate(a, 20, "third")
+    assert "recreated or rewound" in link.once("--skip", "t/broker-a/0/15", code=5).stderr
+    assert b.bodies("t") == [*numbered(0, 10), *numbered(0, 15, "new"), *numbered(0, 15, "third"),
+                             *numbered(16, 20, "third")]
+
+
+@case
+def source_recreated_after_the_state_expired_is_copied_whole(sandbox):
+    a, b, link = two_sites(sandbox)
+    a.topic("t")
+    a.send("t", numbered(0, 10))
+    link.once()
+    for topic in ("orbitmq-mirror-a-to-b", "t"):
+        b.run("purgeTopic", "-c", "DefaultCluster", "-t", topic, "--yes")
+    link.once()
+    recreate(a, 15, "new")
+    assert "recreated or rewound" in link.once().stderr
+    assert b.bodies("t", at=10) == numbered(0, 15, "new")
+
+
+@case
+def target_topic_that_lost_a_queue_gets_it_back(sandbox):
+    a, b, link = two_sites(sandbox)
+    a.topic("t", 2)
+    link.once()
+    b.topic("t", 1, "--yes")
+    a.send("t", numbered(0, 5), queue=1)
+    link.once()
+    assert b.bodies("t", 1) == numbered(0, 5)
+
+
+@case
+def vanished_source_group_fails_the_check(sandbox):
+    a, _, link = two_sites(sandbox, groups=("broker-a", "broker-b"))
+    a.topic("t")
+    link.once()
+    a.send("t", [b"uncopied"], group="broker-b")
+    assert a.processes[a.master("broker-b")].stop() == 0
+    assert "broker-b is not running" in link.run("check", code=5).stdout
+
+
+@case
+def deleted_topic_of_a_prefix_is_reported(sandbox):
+    a, b, link = two_sites(sandbox, "t*")
+    for topic in ("t1", "t2"):
+        a.topic(topic)
+        a.send(topic, [b"first"])
+    mirror = link.start()
+    until(lambda: b.bodies("t1") == [b"first"])
+    a.run("deleteTopic", "-c", "DefaultCluster", "-t", "t1", "--yes")
+    mirror.wait_for("t1 was deleted at the source")
+    a.send("t2", [b"second"])
+    until(lambda: b.bodies("t2") == [b"first", b"second"] and mirror.metric("problems") == 0)
 
 
 @case

@@ -4,47 +4,13 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "common/message/delivery_properties.h"
 #include "common/message/message_id.h"
 #include "common/message/message_properties.h"
 #include "remoting/protocol/headers/mirror_send.h"
 
 namespace orbitmq::tools {
 namespace {
-
-constexpr std::string_view kMirroredFromProperty = "MIRRORED_FROM";
-
-// These would delay or hide the copy again, or describe the source's store.
-bool StaysAtSource(std::string_view name) {
-  constexpr std::string_view kNames[] = {property::kWaitStoreMsgOk,
-                                         property::kDelayTimeLevel,
-                                         property::kRetryTopic,
-                                         property::kRealTopic,
-                                         property::kRealQueueId,
-                                         property::kTransactionPrepared,
-                                         property::kProducerGroup,
-                                         property::kMinOffset,
-                                         property::kMaxOffset,
-                                         property::kReconsumeTime,
-                                         property::kMaxReconsumeTimes,
-                                         property::kConsumeStartTime,
-                                         property::kMsgRegion,
-                                         property::kTraceSwitch,
-                                         property::kCluster,
-                                         property::kInnerNum,
-                                         property::kInnerBase,
-                                         property::kInnerMultiQueueOffset,
-                                         property::kCheckImmunityTime,
-                                         property::kTransactionPreparedQueueOffset,
-                                         property::kTransactionId,
-                                         property::kTransactionCheckTimes,
-                                         property::kPopCk,
-                                         property::kPopCkOffset,
-                                         property::kFirstPopTime,
-                                         property::kStartDeliverTime,
-                                         property::kCrc32,
-                                         kMirroredFromProperty};
-  return name.starts_with("TIMER_") || name.starts_with("ORBITMQ_") || std::ranges::contains(kNames, name);
-}
 
 // The hops as text, each after a semicolon. An application that sends a copy again gives it a new birth time.
 std::string_view HopText(const MessageView& message) {
@@ -114,7 +80,7 @@ std::string PropertiesOfCopy(std::string_view mirror, const MessageView& origina
   while (const auto entry = cursor.Next()) {
     has_id |= entry->name == property::kUniqueKey;
     is_copy |= entry->name == kMirroredFromProperty;
-    if (!StaysAtSource(entry->name)) AppendProperty(properties, entry->name, entry->value);
+    if (!IsDeliveryProperty(entry->name)) AppendProperty(properties, entry->name, entry->value);
   }
   // Consumers show the offset id of a message that has no id of its own.
   if (!has_id) {

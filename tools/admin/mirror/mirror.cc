@@ -123,8 +123,7 @@ Status Mirror::RunRound() {
 
 // Two instances that hold different replica groups would wait for each other, so the first group decides.
 void Mirror::AcquireTargets() {
-  const std::vector<std::string> names = target_.replica_groups();
-  for (const std::string& name : names) targets_.try_emplace(name, context_, name);
+  for (const std::string& name : target_.replica_groups()) targets_.try_emplace(name, context_, name);
   std::string other_owner;
   bool holds_earlier = false;
   for (auto& [name, target] : targets_) {
@@ -135,8 +134,7 @@ void Mirror::AcquireTargets() {
       continue;
     }
     const bool was_held = target.held();
-    // A replica group that has left may come back with queues that it knows, so it is not forgotten.
-    if (!was_held && !std::ranges::contains(names, name) && target.state().queues.empty()) continue;
+    if (target.HasDeparted()) continue;
     Note(subject, target.Acquire(TargetGroup::Intent::kTake));
     if (target.held() && !was_held) next_discovery_ = {};
     holds_earlier |= target.held();
@@ -166,10 +164,8 @@ void Mirror::Discover() {
   if (!source_is_whole)
     discovery_problems_.emplace("source", Status(StatusCode::kUnavailable, "a replica group has no master"));
   if (source_is_whole) ForgetDeletedTopics(*topics);
-  const bool holds_all = std::ranges::all_of(targets_, [this](auto& entry) {
-    return entry.second.held() || (entry.second.state().queues.empty() &&
-                                   target_.MasterOf(entry.first).status().code() == StatusCode::kNotFound);
-  });
+  const bool holds_all = std::ranges::all_of(
+      targets_, [](const auto& entry) { return entry.second.held() || entry.second.HasDeparted(); });
   if (!holds_all) next_discovery_ = {};
   const auto found = FindTopicQueues(source_, *topics);
   const auto at_target = FindTopicQueues(target_, *topics);

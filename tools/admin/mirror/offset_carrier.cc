@@ -138,11 +138,8 @@ Result<std::optional<OffsetCarrier::Offsets>> OffsetCarrier::FetchCarried(const 
   std::vector<std::pair<Endpoint, proto::QueryConsumerOffsetRequestHeader>> calls;
   const QueueRanges& ranges = target.RangesOf(consumer.topic);
   for (const auto& [queue_id, range] : ranges) {
-    calls.push_back({target.master(),
-                     {.consumer_group = consumer.group,
-                      .topic = consumer.topic,
-                      .queue_id = queue_id,
-                      .set_zero_if_not_found = false}});
+    calls.emplace_back(target.master(),
+                       CommittedOffsetQuery(consumer.group, {.topic = consumer.topic, .queue_id = queue_id}));
   }
   const auto committed = cluster.admin().CallEach(&net::BrokerStub::QueryConsumerOffset, calls);
   CarriedOffsets carried = target.state().groups[consumer.key];

@@ -63,19 +63,20 @@ Status QueueAssignment::AddPosition(const MessageQueue& from, const MessageQueue
   AdminConnection& source = context_.source.cluster().admin();
   const auto begin = source.Call(&net::BrokerStub::GetMinOffset, *origin, from.topic, from.queue_id);
   if (!begin.ok()) return begin.status();
-  MirrorPosition position{from.topic,  from.broker_name, from.queue_id,
-                          to.queue_id, *begin,           MirrorPosition::kGone};
+  MirrorPosition position{from.topic, from.broker_name, from.queue_id, to.queue_id, *begin};
   // The mirror has been stopped for longer than the target keeps messages. Its offset at the source has
   // advanced only past acknowledged copies, and does not expire.
   if (target.state_expired()) {
-    const proto::QueryConsumerOffsetRequestHeader query{.consumer_group = MirrorObjectName(context_.name),
-                                                        .topic = from.topic,
-                                                        .queue_id = from.queue_id,
-                                                        .set_zero_if_not_found = false};
+    const auto query = CommittedOffsetQuery(MirrorObjectName(context_.name), from);
     const auto committed = source.Call(&net::BrokerStub::QueryConsumerOffset, *origin, query);
     if (!committed.ok()) return committed.status();
     position.next = committed->value_or(*begin);
-    if (position.next > *begin) position.last_stored_ms = 0;
+  }
+  if (position.next > *begin) {
+    const auto last =
+        source.Call(&net::BrokerStub::Pull, *origin, PagePullHeader(from, position.next - 1, 1));
+    if (!last.ok()) return last.status();
+    position.last_stored_ms = StoreTimeAt(position.next - 1, *last);
   }
   const auto end = context_.target.cluster().admin().Call(&net::BrokerStub::GetMaxOffset, target.master(),
                                                           to.topic, to.queue_id);

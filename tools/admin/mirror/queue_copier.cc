@@ -186,16 +186,24 @@ Async<Done> QueueCopier::Step() {
   }
   past_end_since_.reset();
   if (at.next < available_.begin) {
-    Pass(available_.begin, MirrorPosition::kGone, available_.begin - at.next);
+    Pass(available_.begin, kNoStoreTime, available_.begin - at.next);
     co_return Done{};
   }
-  if (at.next < available_.end &&
-      std::ranges::contains(context_.skipped, StrCat(MirrorQueueText(source_), "/", at.next))) {
-    Pass(at.next + 1, 0, 1);
+  // The position moves only after the message before it has been read again, which shows whether the offsets
+  // still mean the same messages. Normally the page includes it, but a corrupt one would end the page.
+  const bool skips = at.next < available_.end && IsSkipped(at.next);
+  const bool verifies = at.next > available_.begin && at.last_stored_ms != kNoStoreTime && !skips;
+  if (at.next > available_.begin && !verifies) {
+    const auto before = co_await FetchStoreTime(at.next - 1);
+    if (!before.ok()) co_return before.status();
+    if (!at.Follows(*before)) co_return co_await Rewind();
+  }
+  if (skips) {
+    const auto skipped = co_await FetchStoreTime(at.next);
+    if (!skipped.ok()) co_return skipped.status();
+    Pass(at.next + 1, *skipped, 1);
     co_return Done{};
   }
-  // Reads the last copied message again, which shows whether the offsets still mean the same messages.
-  const bool verifies = at.last_stored_ms != 0 && at.next > available_.begin;
   const OffsetSpan span = reader_.Plan({at.next - (verifies ? 1 : 0), available_.end},
                                        std::min(page_bytes_, context_.budget->page_bytes_max()));
   if (span.begin == span.end) co_return co_await CopyPage({.next = at.next});
@@ -207,7 +215,7 @@ Async<Done> QueueCopier::Step() {
   if (!page.ok()) co_return page.status();
   available_.end = reader_.queue_end();
   if (!page->messages.empty() && page->messages.front().queue_offset.value < at.next) {
-    if (ToEpochMillis(page->messages.front().store_time) != at.last_stored_ms) co_return co_await Rewind();
+    if (!at.Follows(ToEpochMillis(page->messages.front().store_time))) co_return co_await Rewind();
     page->messages.erase(page->messages.begin());
   }
   const auto copied = co_await CopyPage(*std::move(page));
@@ -215,6 +223,18 @@ Async<Done> QueueCopier::Step() {
   page_bytes_ = quick ? std::min(2 * page_bytes_, context_.budget->page_bytes_max())
                       : std::max(page_bytes_ / 2, kFirstPageBytes);
   co_return copied;
+}
+
+Async<int64_t> QueueCopier::FetchStoreTime(int64_t offset) {
+  const auto header = PagePullHeader(source_, offset, 1);
+  const auto reply = co_await context_.source.Call(&net::BrokerStub::Pull, source_.broker_name, header);
+  if (!reply.ok()) co_return reply.status();
+  co_return StoreTimeAt(offset, *reply);
+}
+
+bool QueueCopier::IsSkipped(int64_t offset) const {
+  return !context_.skipped.empty() &&
+         std::ranges::contains(context_.skipped, StrCat(MirrorQueueText(source_), "/", offset));
 }
 
 // Whatever replaced the copied messages was stored after the last of them.
@@ -228,10 +248,13 @@ Async<Done> QueueCopier::Rewind() {
       co_await context_.source.Call(&net::BrokerStub::SearchOffset, source_.broker_name, search);
   if (!found.ok()) co_return found.status();
   const int64_t next = std::max<int64_t>(std::min({*found, at.next - 1, available_.end}), 0);
+  Result<int64_t> before = kNoStoreTime;
+  if (next > 0) before = co_await FetchStoreTime(next - 1);
+  if (!before.ok()) co_return before.status();
   past_end_since_.reset();
   const MutexLock lock(mutex_);
   report_.position.next = next;
-  report_.position.last_stored_ms = 0;
+  report_.position.last_stored_ms = *before;
   report_.position.trusted_from = report_.position.scan_from;
   report_.first_end.reset();
   ++report_.counts.rewinds;
@@ -258,7 +281,11 @@ void QueueCopier::Pass(int64_t next, int64_t last_stored_ms, int64_t lost) {
 Async<Done> QueueCopier::CopyPage(QueuePage page) {
   // Ends the page at a hole, so that each hole is counted once, when the position passes it.
   const int64_t first = page.messages.empty() ? page.next : page.messages.front().queue_offset.value;
-  Pass(first, 0, first - position().next);
+  Pass(first, kNoStoreTime, first - position().next);
+  const auto is_skipped = [this](const MessageView& message) {
+    return IsSkipped(message.queue_offset.value);
+  };
+  page.messages.erase(std::ranges::find_if(page.messages, is_skipped), page.messages.end());
   if (page.messages.empty()) co_return Done{};
   const auto hole = std::ranges::adjacent_find(page.messages, [](const MessageView& a, const MessageView& b) {
     return a.queue_offset.value + 1 != b.queue_offset.value;
@@ -306,7 +333,6 @@ Async<size_t> QueueCopier::SendSome(std::span<const MessageView> messages) {
     co_return size_t{0};
   }
   const MessageView& message = messages.front();
-  Pass(message.queue_offset.value, 0, 0);
   const MutexLock lock(mutex_);
   report_.rejected = true;
   co_return stored.Annotate(

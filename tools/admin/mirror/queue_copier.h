@@ -69,7 +69,7 @@ class QueueCopier final : public std::enable_shared_from_this<QueueCopier> {
     std::optional<int64_t> first_end{};  // Of the source queue, when this copier first saw it.
     int64_t end = 0;
     Status problem{};       // Why the last attempt failed.
-    bool rejected = false;  // The problem is the message at the position.
+    bool rejected = false;  // The problem is a message that the target will not take.
     bool stopped = false;
     // Since the last report:
     CopyCounts counts{};
@@ -84,7 +84,9 @@ class QueueCopier final : public std::enable_shared_from_this<QueueCopier> {
   Async<Done> Run(std::shared_ptr<QueueCopier> self);
   Async<Done> Step();
   Async<Done> AwaitMessages();
+  Async<int64_t> FetchStoreTime(int64_t offset);
   Async<Done> Rewind();
+  bool IsSkipped(int64_t offset) const;
   Async<Done> CopyPage(QueuePage page);
   Async<size_t> SendSome(std::span<const MessageView> messages);
   Status RecordSent(std::span<const MessageView> messages, const Result<proto::Command>& reply);

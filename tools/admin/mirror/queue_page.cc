@@ -67,6 +67,20 @@ Status ExtendPage(QueuePage& page, const net::PullReply& reply) {
   return {};
 }
 
+int64_t StoreTimeAt(int64_t offset, const net::PullReply& reply) {
+  QueuePage page{.next = offset};
+  (void)ExtendPage(page, reply);  // The page ends before a corrupt message.
+  if (page.messages.empty() || page.messages.front().queue_offset.value != offset) return kNoStoreTime;
+  return ToEpochMillis(page.messages.front().store_time);
+}
+
+proto::QueryConsumerOffsetRequestHeader CommittedOffsetQuery(std::string group, const MessageQueue& queue) {
+  return {.consumer_group = std::move(group),
+          .topic = queue.topic,
+          .queue_id = queue.queue_id,
+          .set_zero_if_not_found = false};
+}
+
 Result<QueuePage> ReadQueuePage(Cluster& cluster, const ServedQueue& from, int64_t offset, int64_t count) {
   const auto reply =
       cluster.admin().Call(&net::BrokerStub::Pull, from.broker, PagePullHeader(from.queue, offset, count));

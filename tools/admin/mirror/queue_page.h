@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "common/message/message_codec.h"
@@ -27,6 +28,14 @@ proto::PullMessageRequestHeader PagePullHeader(const MessageQueue& queue, int64_
 // Adds the messages from `page.next` on, splitting batches. The pull must not have begun after that offset.
 // On kCorrupt, the page ends before the corrupt message.
 Status ExtendPage(QueuePage& page, const net::PullReply& reply);
+
+// The store time of the message at `offset`, from a pull that began there. Together they identify a message
+// even if its queue is recreated.
+inline constexpr int64_t kNoStoreTime = -1;  // No message can be read there.
+int64_t StoreTimeAt(int64_t offset, const net::PullReply& reply);
+
+// Finds only an offset that the group has committed, not the default of a new group.
+proto::QueryConsumerOffsetRequestHeader CommittedOffsetQuery(std::string group, const MessageQueue& queue);
 
 // A queue at the broker that serves it.
 struct ServedQueue {

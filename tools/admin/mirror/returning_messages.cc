@@ -25,10 +25,7 @@ Async<bool> HasOriginal(MirrorSite& site, const std::string& topic, MirrorHop ho
   if (Status added = ExtendPage(page, *reply); !added.ok()) co_return added;
   if (!page.messages.empty()) co_return ToEpochMillis(page.messages.front().store_time) == hop.stored_ms;
   // The original has expired. Only the site that a mirror has read from has an offset of that mirror's group.
-  const proto::QueryConsumerOffsetRequestHeader query{.consumer_group = MirrorObjectName(hop.mirror),
-                                                      .topic = topic,
-                                                      .queue_id = hop.queue_id,
-                                                      .set_zero_if_not_found = false};
+  const auto query = CommittedOffsetQuery(MirrorObjectName(hop.mirror), queue);
   const auto committed = co_await site.Call(&net::BrokerStub::QueryConsumerOffset, queue.broker_name, query);
   if (!committed.ok()) co_return committed.status();
   co_return committed->value_or(0) > hop.offset;

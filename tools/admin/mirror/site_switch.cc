@@ -157,10 +157,7 @@ struct GroupAtQueue {
 Result<MovedOffset> PlanGroupMove(SwitchView& view, const GroupAtQueue& at) {
   Cluster& target = view.target.cluster();
   const MessageQueue& queue = at.queue.queue;
-  const proto::QueryConsumerOffsetRequestHeader query{.consumer_group = at.group,
-                                                      .topic = queue.topic,
-                                                      .queue_id = queue.queue_id,
-                                                      .set_zero_if_not_found = false};
+  const auto query = CommittedOffsetQuery(at.group, queue);
   const auto committed = target.admin().Call(&net::BrokerStub::QueryConsumerOffset, at.queue.broker, query);
   if (!committed.ok()) return committed.status();
   const int64_t before = std::clamp(committed->value_or(0), at.range.begin, at.range.end);

@@ -12,7 +12,6 @@
 #include "remoting/protocol/headers/mirror_send.h"
 #include "tools/admin/actions/topic_change.h"
 #include "tools/admin/mirror/copy_format.h"
-#include "tools/admin/mirror/queue_page.h"
 
 namespace orbitmq::proto {
 ORBITMQ_BODY_CODEC(tools::MirrorState)
@@ -38,13 +37,8 @@ Result<MirrorState> DecodeMirrorState(std::string_view body) {
 }  // namespace
 
 bool IsSameSourceQueue(const MirrorPosition& position, const net::PullReply& before_next) {
-  if (before_next.header.max_offset < position.next) return false;
-  QueuePage page{.next = position.next - 1};
-  if (position.last_stored_ms == 0 || !ExtendPage(page, before_next).ok() || page.messages.empty())
-    return true;
-  const MessageView& last = page.messages.front();
-  return last.queue_offset.value >= position.next ||
-         ToEpochMillis(last.store_time) == position.last_stored_ms;
+  return before_next.header.max_offset >= position.next &&
+         position.Follows(StoreTimeAt(position.next - 1, before_next));
 }
 
 StateLog::StateLog(Cluster& cluster, Endpoint master, std::string_view mirror)

@@ -10,26 +10,28 @@
 #include "remoting/protocol/field_table.h"
 #include "remoting/stubs/broker_stub.h"
 #include "tools/admin/client/cluster.h"
+#include "tools/admin/mirror/queue_page.h"
 
 namespace orbitmq::tools {
 
 // How far one source queue has been copied.
 struct MirrorPosition {
-  static constexpr int64_t kGone = -1;
   std::string topic{};
   std::string source_broker{};
   int32_t source_queue = 0;
   int32_t target_queue = 0;
-  int64_t next = 0;            // The first source offset that is not known to be copied.
-  int64_t last_stored_ms = 0;  // The store time of the message before it, kGone, or 0 if it is unknown.
-  int64_t scan_from = 0;       // Copies from `next` on can only be at this target offset or later.
-  int64_t trusted_from = 0;    // Copies before this target offset predate a rewind of the source.
+  int64_t next = 0;                       // The first source offset that is not known to be copied.
+  int64_t last_stored_ms = kNoStoreTime;  // StoreTimeAt the offset before it.
+  int64_t scan_from = 0;                  // Copies from `next` on can only be at this target offset or later.
+  int64_t trusted_from = 0;               // Copies before this target offset predate a rewind of the source.
   ORBITMQ_FIELDS(MirrorPosition, ORBITMQ_REQUIRED(topic), ORBITMQ_REQUIRED(source_broker),
                  ORBITMQ_REQUIRED(source_queue), ORBITMQ_REQUIRED(target_queue), ORBITMQ_REQUIRED(next),
                  ORBITMQ_REQUIRED(last_stored_ms), ORBITMQ_REQUIRED(scan_from),
                  ORBITMQ_REQUIRED(trusted_from))
 
   MessageQueue source() const { return {topic, source_broker, source_queue}; }
+  // Whether the source's offsets still mean the same messages, given today's StoreTimeAt `next - 1`.
+  bool Follows(int64_t stored_ms) const { return stored_ms == kNoStoreTime || stored_ms == last_stored_ms; }
 };
 
 // Whether the source queue is still the one that was copied, judging by a pull of the message before `next`.

@@ -120,7 +120,7 @@ void TargetGroup::Recover(const MessageView& stored) {
   if (position.target_queue != stored.queue_id || stored.queue_offset.value < position.scan_from) return;
   if (hop->offset < position.next) {
     // Either a repeat, or a newer message at a reused offset.
-    if (position.last_stored_ms == 0 || hop->stored_ms <= position.last_stored_ms) return;
+    if (hop->stored_ms <= position.last_stored_ms) return;
     position.trusted_from = stored.queue_offset.value;
   }
   position.next = hop->offset + 1;
@@ -199,6 +199,12 @@ std::vector<QueueCopier::Report> TargetGroup::Collect() {
     reports.push_back(std::move(report));
   }
   return reports;
+}
+
+// A replica group that knows queues may come back with them.
+bool TargetGroup::HasDeparted() const {
+  return !held_ && state_.queues.empty() &&
+         context_.target.MasterOf(name_).status().code() == StatusCode::kNotFound;
 }
 
 bool TargetGroup::ReachedFirstEnds() const {

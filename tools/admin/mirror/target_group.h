@@ -56,6 +56,8 @@ class TargetGroup final {
   // group must be acquired again.
   std::vector<QueueCopier::Report> Collect();
   bool ReachedFirstEnds() const;
+  // Whether the replica group has left the cluster, and need not be waited for.
+  bool HasDeparted() const;
   CopyMap& MapOf(const std::string& topic, int32_t queue_id);
   // As of the last Collect; empty if they could not be read.
   const QueueRanges& RangesOf(const std::string& topic) { return ranges_[topic]; }
