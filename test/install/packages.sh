@@ -160,8 +160,10 @@ systemctl --system daemon-reload" ]
 
 removal_stops_and_disables() {
   [ "$(systemd_calls prerm remove)" = \
-    "deb-systemd-invoke stop orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@*.service
-systemctl --no-reload disable orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@.service" ] ||
+    "deb-systemd-invoke stop orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@*.service \
+orbitmq-mirror@*.service
+systemctl --no-reload disable orbitmq-namesrv.service orbitmq-controller.service orbitmq-broker@.service \
+orbitmq-mirror@.service" ] ||
     return 1
   [ "$(systemd_calls postrm remove)" = "systemctl --system daemon-reload" ] || return 1
   [ -z "$(systemd_calls prerm upgrade 9.9)" ]
