@@ -26,7 +26,8 @@ bool NeedsMixedBatch(const SendRecord& send) { return send.sharing == Sharing::k
 // Apache's proxy takes a message with a sharding key for a FIFO message, which other topics do not accept. It
 // does not look into batches. Its code is that of any invalid message.
 bool IsRejectedForItsType(const Status& error) {
-  return error.wire_code() >= 0 && error.text().contains("TopicMessageType validate failed");
+  return error.wire_code() >= 0 &&
+         error.text().find("TopicMessageType validate failed") != std::string_view::npos;
 }
 
 }  // namespace
