@@ -135,6 +135,20 @@ Result<std::string> Unescape(std::string_view text) {
   return out;
 }
 
+// A path as it is typed on Windows would silently lose its separators.
+Status CheckEscapesOfPath(std::string_view key, std::string_view written) {
+  const std::string name = AsciiLower(key);
+  if (!name.ends_with("path") && !name.ends_with("file")) return {};
+  for (size_t at = written.find('\\'); at < written.size(); at = written.find('\\', at + 2)) {
+    const std::string_view escape = written.substr(at + 1, 5);
+    const bool code_point = escape.size() == 5 && escape.front() == 'u' &&
+                            escape.find_first_not_of("0123456789abcdefABCDEF", 1) == std::string_view::npos;
+    if (code_point || escape.empty() || escape.find_first_of("\\ :=#!") == 0) continue;
+    return {StatusCode::kInvalidArgument, "a single backslash is an escape; write the path with / or \\\\"};
+  }
+  return {};
+}
+
 // Returns the end of the key: the first unescaped '=', ':' or whitespace character.
 size_t KeyEnd(std::string_view line) {
   for (size_t i = 0; i < line.size(); ++i) {
@@ -345,7 +359,9 @@ Result<std::vector<ConfigEntry>> ParseProperties(std::string_view text, std::str
     const size_t key_end = KeyEnd(line.text);
     auto key = Unescape(std::string_view(line.text).substr(0, key_end));
     if (!key) return key.status().Annotate(origin);
-    auto value = Unescape(DropTrailingBlanks(DropSeparator(std::string_view(line.text).substr(key_end))));
+    const auto written = DropTrailingBlanks(DropSeparator(std::string_view(line.text).substr(key_end)));
+    const Status path = CheckEscapesOfPath(*key, written);
+    auto value = path.ok() ? Unescape(written) : path;
     if (!value) return value.status().Annotate(StrCat(origin, ": ", Printable(*key)));
     if (key->empty()) {
       return Status(StatusCode::kInvalidArgument,

@@ -111,6 +111,15 @@ TEST(ParseProperties, BadText_NamesFileAndLine) {
   EXPECT_TRUE(ParseProperties("", "f")->empty());
 }
 
+TEST(ParseProperties, PathWithSingleBackslashes_IsRejected) {
+  for (const char* line :
+       {R"(ca_path=C:\tls\new.pem)", R"(offset_file=data\users)", R"(certPath=C:\\a\证书)"}) {
+    const std::string text(ParseProperties(line, "f").status().text());
+    EXPECT_TRUE(text.ends_with(R"(write the path with / or \\)")) << line << text;
+  }
+  EXPECT_EQ(ParseProperties(R"(certPath=C\:\\tls\\\u4e2d\ a)", "f").value()[0].value, R"(C:\tls\中 a)");
+}
+
 TEST(ParseProperties, RandomBytes_NeverCrashOrYieldEmptyKeys) {
   Random random(5);
   for (int round = 0; round < 20000; ++round) {
