@@ -25,7 +25,7 @@
 #include "broker/test_controls.h"
 #include "common/base/strings.h"
 #include "common/config/config_file.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "common/env/time_zone.h"
 #include "common/process/child_process.h"
 #include "common/process/control_socket.h"
@@ -481,7 +481,7 @@ int CheckRestart(const process::Program& program) {
 }
 
 int Run() {
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   auto config = ReadOptions(*files);
   if (!config.ok()) return Fail(config.status());
   // An operator checks a file with -p before stopping the broker that is running.

@@ -3,7 +3,12 @@
 # package list in cmake/deps.sh, or a fresh machine cannot build.
 
 # The pkg-config names of liborbitmq's dependencies, which applications that link it statically also need.
-set(ORBITMQ_SDK_PACKAGES openssl zlib libevent libevent_pthreads liblz4 libzstd libdeflate)
+set(ORBITMQ_SDK_PACKAGES openssl zlib libevent liblz4 libzstd libdeflate)
+# The parts of Windows that the SDK and those libraries call.
+set(ORBITMQ_SYSTEM_LIBRARIES)
+if(WIN32)
+  set(ORBITMQ_SYSTEM_LIBRARIES advapi32 bcrypt crypt32 iphlpapi shell32 user32 ws2_32)
+endif()
 
 # No lookup is REQUIRED, so that one error can list everything that is missing.
 set(_orbitmq_missing "")
@@ -23,7 +28,7 @@ orbitmq_require(OPENSSL_FOUND OpenSSL libssl-dev)
 find_package(ZLIB)
 orbitmq_require(ZLIB_FOUND zlib zlib1g-dev)
 # These results are cached, so their names must not collide with those of a parent project.
-pkg_check_modules(ORBITMQ_LIBEVENT IMPORTED_TARGET libevent libevent_pthreads)
+pkg_check_modules(ORBITMQ_LIBEVENT IMPORTED_TARGET libevent)
 orbitmq_require(ORBITMQ_LIBEVENT_FOUND libevent libevent-dev)
 pkg_check_modules(ORBITMQ_LZ4 IMPORTED_TARGET liblz4)
 orbitmq_require(ORBITMQ_LZ4_FOUND liblz4 liblz4-dev)

@@ -5,7 +5,7 @@ if(ORBITMQ_INSTALL)
   include(GNUInstallDirs)
 endif()
 
-if(PROJECT_IS_TOP_LEVEL)
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_HOST_WIN32)
   find_program(CCACHE_PROGRAM ccache)
 endif()
 if(PROJECT_IS_TOP_LEVEL AND CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
@@ -44,10 +44,22 @@ target_include_directories(orbitmq_flags INTERFACE
   "${PROJECT_SOURCE_DIR}"
   "${PROJECT_SOURCE_DIR}/common/include"
   "${PROJECT_SOURCE_DIR}/client/include")
-target_compile_options(orbitmq_flags INTERFACE
-  -Wall -Wextra -Wconversion -Wno-sign-conversion -Wshadow=local -fno-omit-frame-pointer
-  -ffunction-sections -fdata-sections)
-if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+if(WIN32)
+  # Without the macros of windows.h that the SDK does not need, such as min and ERROR.
+  target_compile_definitions(orbitmq_flags INTERFACE ORBITMQ_BUILDING_LIBRARY
+    WIN32_LEAN_AND_MEAN NOMINMAX NOGDI _CRT_SECURE_NO_WARNINGS)
+endif()
+if(MSVC)
+  # C4251 and C4275 say that the application must use the same standard library, and C5030 that an attribute
+  # is GCC's.
+  target_compile_options(orbitmq_flags INTERFACE
+    /bigobj /permissive- /utf-8 /Zc:__cplusplus /Zc:preprocessor /wd4251 /wd4275 /wd5030)
+else()
+  target_compile_options(orbitmq_flags INTERFACE
+    -Wall -Wextra -Wconversion -Wno-sign-conversion -Wshadow=local -fno-omit-frame-pointer
+    -ffunction-sections -fdata-sections)
+endif()
+if(CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND NOT MSVC)
   # Clang does not support -Wshadow=local.
   get_target_property(_flags orbitmq_flags INTERFACE_COMPILE_OPTIONS)
   list(REMOVE_ITEM _flags -Wshadow=local)
@@ -75,7 +87,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(orbitmq_flags INTERFACE -Wno-maybe-uninitialized)
   endif()
 endif()
-if(ORBITMQ_WERROR)
+if(ORBITMQ_WERROR AND NOT MSVC)
   target_compile_options(orbitmq_flags INTERFACE -Werror)
 endif()
 if(ORBITMQ_SANITIZE)
@@ -88,9 +100,9 @@ if(ORBITMQ_SANITIZE)
   endif()
 endif()
 # A parent project chooses its own hardening, and sanitizers check the same more thoroughly.
-if(PROJECT_IS_TOP_LEVEL AND NOT ORBITMQ_SANITIZE AND NOT ORBITMQ_COVERAGE)
+if(PROJECT_IS_TOP_LEVEL AND NOT ORBITMQ_SANITIZE AND NOT ORBITMQ_COVERAGE AND NOT MSVC)
   target_compile_options(orbitmq_flags INTERFACE -fstack-protector-strong)
-  if(NOT APPLE)
+  if(NOT APPLE AND NOT WIN32)
     target_compile_options(orbitmq_flags INTERFACE -fstack-clash-protection)
     target_link_options(orbitmq_flags INTERFACE LINKER:-z,relro,-z,now,-z,noexecstack)
   endif()
@@ -122,7 +134,7 @@ target_compile_definitions(orbitmq_flags INTERFACE ${ORBITMQ_ABI_DEFINITIONS})
 
 # Linking dominates an incremental build, so use the fastest available linker. A parent project chooses its
 # own.
-if(PROJECT_IS_TOP_LEVEL AND NOT APPLE)
+if(PROJECT_IS_TOP_LEVEL AND NOT APPLE AND NOT WIN32)
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=lld ORBITMQ_HAVE_LLD)
   if(ORBITMQ_HAVE_LLD)

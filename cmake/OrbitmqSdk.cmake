@@ -28,13 +28,26 @@ endfunction()
 orbitmq_check_version_header()
 
 # A plugin that uses the SDK may be unloaded at any time, even while an SDK thread is still exiting after the
-# last handle was destroyed. macOS needs no flag: it never unloads code that has thread-local variables.
-if(NOT APPLE)
+# last handle was destroyed. macOS needs no flag: it never unloads code that has thread-local variables. On
+# Windows, the library pins itself.
+if(NOT APPLE AND NOT WIN32)
   set(ORBITMQ_NO_UNLOAD -Wl,-z,nodelete)
 endif()
+# What a program passes to the linker for a shared library is this prefix, its name and this suffix.
+set(ORBITMQ_LINK_PREFIX lib)
+set(ORBITMQ_LINK_SUFFIX "${CMAKE_SHARED_LIBRARY_SUFFIX}")
+set(ORBITMQ_PC_SYSTEM "-pthread")
+if(WIN32)
+  set(ORBITMQ_LINK_PREFIX "${CMAKE_IMPORT_LIBRARY_PREFIX}")
+  set(ORBITMQ_LINK_SUFFIX "${CMAKE_IMPORT_LIBRARY_SUFFIX}")
+  list(JOIN ORBITMQ_SYSTEM_LIBRARIES " -l" ORBITMQ_PC_SYSTEM)
+  string(PREPEND ORBITMQ_PC_SYSTEM "-l")
+endif()
+list(TRANSFORM CMAKE_DL_LIBS PREPEND -l OUTPUT_VARIABLE ORBITMQ_PC_DL)
 list(TRANSFORM ORBITMQ_ABI_DEFINITIONS PREPEND -D OUTPUT_VARIABLE ORBITMQ_PC_DEFINITIONS)
-# Precedes the file name of a static library in a pkg-config file. Apple's linker has no -l: option.
-if(APPLE)
+# Precedes the file name of a static library in a pkg-config file. Apple's linker has no -l: option,
+# nor has any for Windows but GNU's.
+if(APPLE OR WIN32)
   set(ORBITMQ_PC_ARCHIVE "\${libdir}/")
 else()
   set(ORBITMQ_PC_ARCHIVE "-l:")
@@ -46,10 +59,15 @@ if(NOT PROJECT_IS_TOP_LEVEL AND NOT BUILD_SHARED_LIBS AND NOT ORBITMQ_SANITIZE)
   set(ORBITMQ_LINK_STATICALLY ON)
 endif()
 
-# Sets the link options of a shared library that contains the SDK. `symbols` is its version script. macOS has
-# none, and instead binds each import to the library that it was linked against.
+# Sets the link options of a shared library that contains the SDK. `symbols` is its version script. macOS and
+# Windows have none, and instead bind each import to the library that it was linked against.
 function(orbitmq_link_shared target symbols)
-  if(APPLE)
+  if(WIN32)
+    # A DLL has the same name with every compiler.
+    set_target_properties(${target} PROPERTIES PREFIX ""
+      RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin"
+      ARCHIVE_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
+  elseif(APPLE)
     target_link_options(${target} PRIVATE -Wl,-dead_strip)
   else()
     target_link_options(${target} PRIVATE -Wl,--gc-sections ${ORBITMQ_NO_UNLOAD}
@@ -96,7 +114,7 @@ function(orbitmq_sdk)
     set_target_properties(orbitmq PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
 
-  set(archive "${PROJECT_BINARY_DIR}/lib/liborbitmq.a")
+  set(archive "${PROJECT_BINARY_DIR}/lib/liborbitmq${CMAKE_STATIC_LIBRARY_SUFFIX}")
   orbitmq_static_library(orbitmq_static "${archive}" "${PROJECT_SOURCE_DIR}/cmake/orbitmq.symbols"
     MODULES ${S_MODULES})
   if(ORBITMQ_LINK_STATICALLY)
@@ -120,8 +138,10 @@ function(orbitmq_install_sdk archive)
     set(CMAKE_INSTALL_DOCDIR "${CMAKE_INSTALL_DATAROOTDIR}/doc/OrbitMQ")
   endif()
   install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT client)
-  install(TARGETS orbitmq EXPORT OrbitMQTargets LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}"
-    COMPONENT client NAMELINK_COMPONENT dev OPTIONAL)
+  install(TARGETS orbitmq EXPORT OrbitMQTargets
+    LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT client NAMELINK_COMPONENT dev OPTIONAL
+    RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT client OPTIONAL
+    ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}" COMPONENT dev OPTIONAL)
   orbitmq_installed(client "$<TARGET_FILE:orbitmq>")
   # Sanitizer-instrumented objects cannot be linked into an uninstrumented application.
   if(NOT ORBITMQ_SANITIZE)
@@ -175,17 +195,25 @@ function(orbitmq_static_library target library symbols)
   endif()
   list(TRANSFORM S_MODULES PREPEND orbitmq_)
   list(TRANSFORM S_MODULES REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE objects)
+  cmake_path(GET library FILENAME name)
+  # Making the internal symbols local needs ELF and GNU ld.
+  if(APPLE OR WIN32)
+    cmake_path(GET library STEM stem)
+    add_library(${target} STATIC EXCLUDE_FROM_ALL ${objects})
+    set_target_properties(${target} PROPERTIES PREFIX "" OUTPUT_NAME ${stem} LINKER_LANGUAGE CXX
+      ARCHIVE_OUTPUT_DIRECTORY "$<1:${PROJECT_BINARY_DIR}/lib>")
+    return()
+  endif()
   string(JOIN "$<SEMICOLON>" objects ${objects})
   string(JOIN "$<SEMICOLON>" bundled ${S_BUNDLED})
   string(JOIN "$<SEMICOLON>" link "${CMAKE_CXX_COMPILER}" ${flags})
   set(script "${PROJECT_SOURCE_DIR}/cmake/static_library.cmake")
-  cmake_path(GET library FILENAME name)
   file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/lib")
   # It depends on the modules because Make has no rules for individual objects in other directories.
   add_custom_command(OUTPUT "${library}"
     COMMAND "${CMAKE_COMMAND}" "-DOUTPUT=${library}" "-DOBJECTS=${objects}" "-DBUNDLED=${bundled}"
       "-DSYMBOLS=${symbols}" "-DSTRIP=$<CONFIG:Release,MinSizeRel>" "-DLINK=${link}" "-DNM=${CMAKE_NM}"
-      "-DOBJCOPY=${CMAKE_OBJCOPY}" "-DAR=${CMAKE_AR}" "-DMACH_O=${APPLE}" -P "${script}"
+      "-DOBJCOPY=${CMAKE_OBJCOPY}" "-DAR=${CMAKE_AR}" -P "${script}"
     DEPENDS ${S_MODULES} ${S_BUNDLED} "${script}" "${symbols}"
     COMMENT "Building the static library ${name}" VERBATIM)
   add_custom_target(${target} DEPENDS "${library}")

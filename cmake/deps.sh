@@ -47,11 +47,13 @@ ORBITMQ_TEST_LIBRARIES=(libgtest-dev)
 # ca-certificates: Maven Central, the Go module proxy, PyPI and the npm registry use TLS.
 ORBITMQ_EXTENDED_LIBRARIES=(
   libclang-rt-22-dev libsqlite3-dev libasio-dev ca-certificates python3-yaml python3-jsonschema
-  python3-selenium python3-clang-22
+  python3-selenium python3-clang-22 g++-mingw-w64-x86-64-posix
 )
 # Each of these packages has a system service of the same name, which the tests do not use.
 ORBITMQ_EXTENDED_SERVERS=(nginx haproxy)
-ORBITMQ_PLATFORM_PACKAGES=(g++-11 clang-16 libc++-16-dev libc++abi-16-dev make perl bzip2 xz-utils)
+ORBITMQ_PLATFORM_PACKAGES=(
+  g++-11 clang-16 libc++-16-dev libc++abi-16-dev make perl bzip2 xz-utils wine wine64
+)
 ORBITMQ_SOAK_PACKAGES=(haproxy python3-matplotlib)
 ORBITMQ_DOCS_PACKAGES=(mkdocs mkdocs-material doxygen)
 

@@ -2,21 +2,13 @@
 # Run with `cmake -P` to build a library as a single object whose only global symbols are those that the
 # shared library exports (decision 0078). Inputs: OUTPUT, the library; OBJECTS, its contents; BUNDLED,
 # static libraries to include; SYMBOLS, the shared library's version script; STRIP, whether to strip debug
-# information; LINK, the compiler command for linking; MACH_O, whether the target is macOS; and the tools NM,
-# OBJCOPY and AR.
+# information; LINK, the compiler command for linking; and the tools NM, OBJCOPY and AR.
 string(REGEX REPLACE "a$" "o" object "${OUTPUT}")
 set(list "${OUTPUT}.names")
 
 function(run)
   execute_process(COMMAND ${ARGN} COMMAND_ERROR_IS_FATAL ANY)
 endfunction()
-
-# The steps below need ELF and GNU ld, so on macOS the internal symbols are only hidden, not local.
-if(MACH_O)
-  file(REMOVE "${OUTPUT}")
-  run("${AR}" qcs "${OUTPUT}" ${OBJECTS})
-  return()
-endif()
 
 # client/c/bundled_stderr.cc explains the renaming.
 set(copies)

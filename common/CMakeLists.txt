@@ -1,4 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
+if(WIN32)
+  set(system_sources env/windows_file_system.cc env/windows_platform.cc env/windows_text.cc)
+else()
+  set(system_sources env/platform.cc env/posix_file_system.cc env/posix_paths.cc)
+endif()
 orbitmq_module(
   NAME common
   SRCS
@@ -23,9 +28,7 @@ orbitmq_module(
     config/text_file.cc
     env/file_system.cc
     env/log.cc
-    env/platform.cc
-    env/posix_file_system.cc
-    env/posix_paths.cc
+    ${system_sources}
     env/coalesced_task.cc
     env/file_with_backup.cc
     env/format_level.cc
@@ -54,5 +57,6 @@ orbitmq_module(
     message/recall_handle.cc
     metrics/exposition.cc
     metrics/metrics.cc
-  LIBS OpenSSL::Crypto ZLIB::ZLIB PkgConfig::ORBITMQ_LZ4 PkgConfig::ORBITMQ_ZSTD PkgConfig::ORBITMQ_DEFLATE)
+  LIBS OpenSSL::Crypto ZLIB::ZLIB PkgConfig::ORBITMQ_LZ4 PkgConfig::ORBITMQ_ZSTD PkgConfig::ORBITMQ_DEFLATE
+    ${ORBITMQ_SYSTEM_LIBRARIES})
 target_compile_definitions(orbitmq_common PRIVATE ORBITMQ_RELEASE="${PROJECT_VERSION}")

@@ -8,7 +8,7 @@
 
 #include <gflags/gflags.h>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "common/process/file_logger.h"
 #include "common/process/flags.h"
 #include "common/process/running_server.h"
@@ -72,7 +72,7 @@ int CheckRestart(const process::Program& program) {
 // Serves until a stop signal arrives. A second signal cancels the wait for pending replies.
 int Run() {
   process::BlockSignals();
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   auto log = process::OpenLog(*files, FLAGS_log, FLAGS_log_level);
   if (!log.ok()) return Fail(log.status());
   if (Status raised = process::RaiseDescriptorLimit(**log); !raised.ok()) return Fail(**log, raised);

@@ -2,6 +2,14 @@
 
 add_subdirectory(protocol)
 
+if(WIN32)
+  set(system_sources
+    transport/system/windows_process.cc transport/system/windows_sockets.cc
+    transport/system/windows_threads.cc)
+else()
+  set(system_sources http/metrics_server.cc http/process_metrics.cc
+    transport/system/posix_process.cc transport/system/posix_sockets.cc transport/system/posix_threads.cc)
+endif()
 orbitmq_module(NAME remoting
   SRCS
     access/access_options.cc
@@ -24,8 +32,6 @@ orbitmq_module(NAME remoting
     access/table_follower.cc
     access/user.cc
     http/http_server.cc
-    http/metrics_server.cc
-    http/process_metrics.cc
     rpc/client_core.cc
     rpc/client_link.cc
     rpc/format_levels.cc
@@ -62,8 +68,9 @@ orbitmq_module(NAME remoting
     transport/tls_context.cc
     transport/tls_network.cc
     transport/unauthenticated_peers.cc
+    ${system_sources}
   DEPS common protocol
-  LIBS PkgConfig::ORBITMQ_LIBEVENT OpenSSL::SSL OpenSSL::Crypto)
+  LIBS PkgConfig::ORBITMQ_LIBEVENT OpenSSL::SSL OpenSSL::Crypto ${ORBITMQ_SYSTEM_LIBRARIES})
 
 add_subdirectory(stubs)
 if(NOT ORBITMQ_SDK_ONLY)

@@ -50,7 +50,10 @@ endif()
 
 include(OrbitmqBundle)
 orbitmq_find_bundled_libraries(bundled)
-if(bundled)
+if(bundled AND ORBITMQ_BUNDLE_ZLIB)
+  set(ORBITMQ_PC_REQUIRES "")
+  set(static_needs)
+elseif(bundled)
   set(ORBITMQ_PC_REQUIRES zlib)
   set(static_needs ZLIB::ZLIB)
 else()
@@ -58,7 +61,7 @@ else()
   set(static_needs ${sdk_libraries})
   list(FILTER static_needs EXCLUDE REGEX orbitmq_flags)
 endif()
-set(archive "${PROJECT_BINARY_DIR}/lib/librocketmq.a")
+set(archive "${PROJECT_BINARY_DIR}/lib/librocketmq${CMAKE_STATIC_LIBRARY_SUFFIX}")
 orbitmq_static_library(orbitmq_rocketmq_static "${archive}" "${symbols}"
   MODULES c_api cpp_api ${sdk_modules} BUNDLED ${bundled})
 
@@ -66,6 +69,7 @@ if(ORBITMQ_LINK_STATICALLY)
   orbitmq_import_static_library(OrbitMQ::rocketmq orbitmq_rocketmq_static "${archive}"
     ${static_needs} Threads::Threads ${CMAKE_DL_LIBS})
   target_include_directories(OrbitMQ::rocketmq INTERFACE ${headers})
+  target_compile_definitions(OrbitMQ::rocketmq INTERFACE ROCKETMQ_STATIC)
 else()
   add_library(OrbitMQ::rocketmq ALIAS ${target})
 endif()
@@ -75,7 +79,10 @@ endif()
 
 # Installed only on request, because the files would overwrite those of rocketmq-client-cpp.
 set(on_request COMPONENT rocketmq EXCLUDE_FROM_ALL)
-install(TARGETS ${target} LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}" ${on_request})
+install(TARGETS ${target}
+  LIBRARY DESTINATION "${CMAKE_INSTALL_LIBDIR}" ${on_request}
+  RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" ${on_request}
+  ARCHIVE DESTINATION "${CMAKE_INSTALL_LIBDIR}" ${on_request})
 install(DIRECTORY include/rocketmq ../cpp/include/rocketmq DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}"
   ${on_request})
 string(REGEX REPLACE "[^/]+" ".." ORBITMQ_PC_UP "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
@@ -87,7 +94,8 @@ endforeach()
 set(package "${PROJECT_BINARY_DIR}/package/rocketmqConfig")
 set(package_folder "${CMAKE_INSTALL_LIBDIR}/cmake/rocketmq")
 configure_package_config_file(rocketmqConfig.cmake.in "${package}.cmake"
-  INSTALL_DESTINATION "${package_folder}" PATH_VARS CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR)
+  INSTALL_DESTINATION "${package_folder}"
+  PATH_VARS CMAKE_INSTALL_BINDIR CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR)
 write_basic_package_version_file("${package}Version.cmake" COMPATIBILITY SameMinorVersion)
 install(FILES "${package}.cmake" "${package}Version.cmake" DESTINATION "${package_folder}" ${on_request})
 

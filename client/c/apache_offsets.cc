@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/c/apache_offsets.h"
 
-#include <netdb.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <optional>
 #include <string_view>
 
 #include "client/group/offset_directory.h"
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
 
 namespace orbitmq::client::c {
@@ -112,6 +109,7 @@ Result<std::string> ReadOffsets(FileSystem& files, const std::string& directory)
 
 // Returns nullopt after a temporary failure.
 std::optional<std::string> ApacheLocalAddress() {
+  StartSocketLibrary();
   char name[256] = {};
   gethostname(name, sizeof(name) - 1);
   addrinfo hints{};
@@ -124,7 +122,8 @@ std::optional<std::string> ApacheLocalAddress() {
   const addrinfo* last = first;
   while (last->ai_next != nullptr) last = last->ai_next;
   char address[128] = {};
-  getnameinfo(last->ai_addr, last->ai_addrlen, address, sizeof(address), nullptr, 0, NI_NUMERICHOST);
+  getnameinfo(last->ai_addr, static_cast<socklen_t>(last->ai_addrlen), address, sizeof(address), nullptr, 0,
+              NI_NUMERICHOST);
   freeaddrinfo(first);
   return std::string(address);
 }

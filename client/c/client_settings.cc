@@ -11,7 +11,8 @@
 #include "common/base/strings.h"
 #include "common/config/config.h"
 #include "common/config/text_file.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/platform.h"
+#include "common/env/real_file_system.h"
 #include "remoting/rpc/server_options.h"
 
 namespace orbitmq::client::c {
@@ -19,11 +20,6 @@ namespace {
 
 constexpr uint64_t kTlsFileBytesMax = 1 << 20;
 constexpr int kLogFilesMax = 1000;
-
-std::string EnvironmentVariable(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
 
 // As in rocketmq-client-cpp, the endpoint of a cloud instance is a URL whose host name starts with the
 // namespace.
@@ -40,7 +36,7 @@ Status ApplyTlsFile(const std::string& chosen_path, ClientTlsOptions& out) {
   net::TlsServerSettings written;
   out.verify_peer = net::VerifiesServers(written);
   const std::string path = chosen_path.empty() ? "/etc/rocketmq/tls.properties" : chosen_path;
-  const auto text = ReadWholeFile(*NewPosixFileSystem(), path, kTlsFileBytesMax);
+  const auto text = ReadWholeFile(*NewRealFileSystem(), path, kTlsFileBytesMax);
   if (chosen_path.empty() && text.status().code() == StatusCode::kNotFound) return {};
   if (!text.ok()) return text.status();
   const auto entries = ParseProperties(*text, path);

@@ -11,6 +11,7 @@
 
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 #include "common/env/env.h"
 #include "remoting/transport/real_env.h"
 
@@ -49,7 +50,7 @@ class LogNumber final {
 std::string LogTimestamp(int64_t epoch_ms) {
   const std::time_t seconds = epoch_ms / 1000;
   std::tm parts{};
-  gmtime_r(&seconds, &parts);
+  ToUtcParts(seconds, parts);
   char text[48];
   const size_t size = std::strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
   std::snprintf(text + size, sizeof(text) - size, ".%03dZ", static_cast<int>(epoch_ms % 1000));

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/c/push_setup.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -15,7 +13,7 @@
 #include "client/runtime/name_space.h"
 #include "common/base/strings.h"
 #include "common/env/platform.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 
 namespace orbitmq::client::c {
 namespace {
@@ -25,7 +23,7 @@ Status PrepareBroadcasting(const PushConsumerOptions& options) {
   if (Status valid = CheckConsumerGroup("PushConsumerOptions", options.group); !valid.ok()) return valid;
   if (Status valid = Namespace::Check(options.client.name_space); !valid.ok()) return valid;
   const std::string group = Namespace(options.client.name_space).Qualify(options.group);
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   const auto to = MakeOffsetDirectory(*files, {options.client, group, ExecutableName()});
   if (!to.ok()) return to.status();
   const auto root = PathInHome(".rocketmq_offsets");
@@ -38,7 +36,7 @@ Status PrepareBroadcasting(const PushConsumerOptions& options) {
 }  // namespace
 
 int DefaultConsumeThreads() {
-  return static_cast<int>(std::clamp<long>(sysconf(_SC_NPROCESSORS_ONLN), 1, kConsumeThreadsMax));
+  return static_cast<int>(std::clamp<long>(OnlineProcessorCount(), 1, kConsumeThreadsMax));
 }
 
 Status AddSubscription(PushConsumerOptions& options, PushConsumer* running,

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/c/python_exit.h"
 
-#include <unistd.h>
-
 #include <atomic>
 
-#include <dlfcn.h>
+#include "common/env/platform.h"
 
 namespace orbitmq::client::c {
 namespace {
@@ -18,9 +16,8 @@ std::atomic<PythonProbe> python_probe{nullptr};
 }  // namespace
 
 bool IsPythonCallback(void* callback) {
-  const auto probe = reinterpret_cast<PythonProbe>(dlsym(RTLD_DEFAULT, "Py_IsInitialized"));
-  Dl_info object{};
-  if (probe == nullptr || probe() == 0 || dladdr(callback, &object) != 0) return false;
+  const auto probe = reinterpret_cast<PythonProbe>(FindLoadedFunction("Py_IsInitialized"));
+  if (probe == nullptr || probe() == 0 || IsInLoadedLibrary(callback)) return false;
   python_probe = probe;
   return true;
 }
@@ -31,8 +28,7 @@ bool PythonIsExiting() {
 }
 
 void BlockIfPythonIsExiting() {
-  if (!PythonIsExiting()) return;
-  for (;;) pause();
+  if (PythonIsExiting()) SleepForever();
 }
 
 }  // namespace orbitmq::client::c

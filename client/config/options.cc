@@ -6,19 +6,18 @@
 
 #include "client/config/option_keys.h"
 #include "common/base/limits.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 
 namespace orbitmq {
 namespace client {
-namespace {
 
 // Converts to any type, so that it can initialize any field of an aggregate.
 struct AnyField {
   template <class T>
-  operator T() const {        // NOLINT: implicit by design
-    __builtin_unreachable();  // Used only in unevaluated expressions.
-  }
+  operator T() const;  // NOLINT: implicit by design. Used only in unevaluated expressions.
 };
+
+namespace {
 
 template <class Options, class... Fields>
 constexpr size_t CountFields() {
@@ -130,7 +129,7 @@ Status ApplyOptionText(std::string_view text, Options& options, std::string_view
 
 template <class Options>
 Status ApplyOptionFile(const std::string& path, Options& options) {
-  const auto text = ReadWholeFile(*NewPosixFileSystem(), path, limits::kConfigFileBytesMax);
+  const auto text = ReadWholeFile(*NewRealFileSystem(), path, limits::kConfigFileBytesMax);
   return text.ok() ? ApplyOptionText(*text, options, path) : text.status();
 }
 

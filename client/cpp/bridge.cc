@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/cpp/bridge.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-
 #include <cstring>
 
 #include "client/c/c_message.h"
 #include "client/message/received_rep.h"
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 #include "common/message/lite_topic.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"

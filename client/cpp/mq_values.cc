@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The messages, queues and results of rocketmq-client-cpp.
-#include <netinet/in.h>
-
 #include <cstddef>
 #include <cstring>
 #include <tuple>
 
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 #include "common/message/message_codec.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"

@@ -1,18 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/group/offset_directory.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <cstdlib>
-#include <vector>
-
-#include <pwd.h>
 
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/instance_settings.h"
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
+#include "common/env/platform.h"
 #include "common/message/percent_encoding.h"
 
 namespace orbitmq::client {
@@ -27,6 +22,8 @@ std::string PathSafe(std::string_view name) {
   return PercentEncode(name, [](char c) { return c > ' ' && c < 0x7F && c != '/' && c != '%' && c != '@'; });
 }
 
+std::string FileNameFor(std::string_view name) { return PercentEncode(name, IsDistinctInFileNames); }
+
 // librocketmq passes its instance name as the unit name.
 std::string InstanceOf(const ClientOptions& client) {
   if (client.unit_name.empty()) return PathSafe(client.instance_name);
@@ -37,25 +34,21 @@ std::string InstanceOf(const ClientOptions& client) {
 }  // namespace
 
 Result<std::string> PathInHome(std::string_view relative) {
-  if (const char* home = std::getenv("HOME"); home != nullptr && *home != '\0')
-    return StrCat(home, "/", relative);
-  passwd entry{};
-  passwd* found = nullptr;
-  std::vector<char> buffer(size_t{16} << 10);
-  getpwuid_r(getuid(), &entry, buffer.data(), buffer.size(), &found);
-  if (found != nullptr) return StrCat(found->pw_dir, "/", relative);
-  return Status(StatusCode::kNotFound, StrCat("there is no home directory for ~/", relative, "; set HOME"));
+  if (const std::string home = HomeDirectory(); !home.empty()) return StrCat(home, "/", relative);
+  return Status(StatusCode::kNotFound,
+                StrCat("there is no home directory for ~/", relative, "; set ", kHomeVariable));
 }
 
 Result<std::string> MakeOffsetDirectory(FileSystem& files, const OffsetOwner& owner) {
   auto namesrvs = ParseNamesrvAddresses(NamesrvAddresses(owner.client));
   if (!namesrvs.ok()) return namesrvs.status();
   std::sort(namesrvs->begin(), namesrvs->end());
-  const auto group = PathInHome(StrCat(".rocketmq_offsets/orbitmq/", owner.group));
+  const auto group = PathInHome(StrCat(".rocketmq_offsets/orbitmq/", FileNameFor(owner.group)));
   if (!group.ok()) return group.status();
-  const std::string instance = StrCat(*group, "/", PathSafe(owner.program), "@", InstanceOf(owner.client));
+  const std::string instance =
+      StrCat(*group, "/", FileNameFor(StrCat(PathSafe(owner.program), "@", InstanceOf(owner.client))));
   const auto path_for = [&](const Endpoint& namesrv) {
-    return StrCat(instance, "/", PathSafe(namesrv.ToString()));
+    return StrCat(instance, "/", FileNameFor(PathSafe(namesrv.ToString())));
   };
   for (const Endpoint& namesrv : *namesrvs) {
     // Exists would also be true in a home directory that this user may not search.

@@ -12,6 +12,7 @@
 #include "client/producer/send_results.h"
 #include "client/runtime/user_code.h"
 #include "common/base/strings.h"
+#include "common/base/system/compiler.h"
 
 namespace orbitmq::client {
 namespace {
@@ -74,7 +75,7 @@ void TopicSends::Add(RecordQueue& sends) {
   bool flush = false;
   sends.ForEach([&, timeout = sends.front().timeout, wait = sends.front().wait_store_ok](SendRecord& send) {
     send.serial = context_.pending->Begin();
-    if (send.selection) __builtin_prefetch(&send.selection->route_version, 1);
+    if (send.selection) PrefetchToWrite(&send.selection->route_version);
     if (send.key != nullptr) send.turn = send.key->added++;
     plain = plain && !send.has_fixed_queue() && send.has_callback() && send.timeout == timeout &&
             send.wait_store_ok == wait;
@@ -339,7 +340,7 @@ void TopicSends::RunSelectors(std::vector<SelectorCall> calls) {
     for (size_t i = 0; i < calls.size(); ++i) {
       // The selections were written on another core.
       constexpr size_t kLookahead = 8;
-      if (i + kLookahead < calls.size()) __builtin_prefetch(calls[i + kLookahead].selection.get());
+      if (i + kLookahead < calls.size()) PrefetchToRead(calls[i + kLookahead].selection.get());
       calls[i].Run(queues, scratch);
     }
     runtime->loop().Post(

@@ -2,12 +2,12 @@
 #include "client/runtime/client_credentials.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "client/runtime/user_code.h"
+#include "common/env/platform.h"
 #include "remoting/protocol/codes.h"
 #include "remoting/rpc/request_signature.h"
 
@@ -31,13 +31,9 @@ void SignWith(const ClientCredentials& credentials, proto::Command& request) {
 }  // namespace
 
 ClientCredentials CredentialsFromEnvironment() {
-  const auto variable = [](const char* name) {
-    const char* value = std::getenv(name);
-    return std::string(value == nullptr ? "" : value);
-  };
-  return {.access_key = variable("ORBITMQ_ACCESS_KEY"),
-          .secret_key = variable("ORBITMQ_SECRET_KEY"),
-          .security_token = variable("ORBITMQ_SECURITY_TOKEN")};
+  return {.access_key = EnvironmentVariable("ORBITMQ_ACCESS_KEY"),
+          .secret_key = EnvironmentVariable("ORBITMQ_SECRET_KEY"),
+          .security_token = EnvironmentVariable("ORBITMQ_SECURITY_TOKEN")};
 }
 
 Status CheckCredentials(const ClientCredentials& credentials) {

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "client/runtime/process_context.h"
 
-#include <pthread.h>
-
-#include <cstdlib>
 #include <vector>
 
 #include "common/env/log.h"
-#include "common/env/platform.h"
 
 namespace orbitmq::client {
 namespace {
@@ -81,7 +77,7 @@ thread_local ThreadLocals thread_locals;
 // Registers the handlers at library load, before any thread can hold the registry's mutex. Otherwise a fork()
 // could leave that mutex permanently locked in the child.
 [[maybe_unused]] const bool ProcessContext::fork_handlers_registered =
-    (Registry(), pthread_atfork(&BeforeFork, &AfterForkInParent, &AfterForkInChild) == 0);
+    (Registry(), AtFork({&BeforeFork, &AfterForkInParent, &AfterForkInChild}));
 
 bool ProcessIsExiting() {
   return exit_handlers_run.load(std::memory_order_acquire) || (thread_locals_destroyed && IsMainThread());
@@ -98,7 +94,7 @@ Result<std::shared_ptr<ProcessContext>> ProcessContext::GetOrCreate() {
   // Register with the first client and no earlier: exit() runs handlers and static destructors in reverse
   // order of registration.
   if (!exit_handler_registered.exchange(true)) {
-    std::atexit([] { exit_handlers_run.store(true, std::memory_order_release); });
+    AtProcessExit([] { exit_handlers_run.store(true, std::memory_order_release); });
   }
   ProcessRegistry& registry = Registry();
   const MutexLock lock(registry.mutex);
@@ -140,6 +136,8 @@ void ProcessContext::SetDefaultLog(ClientOptions& options) const {
 
 Status ProcessContext::CheckUsable(const std::shared_ptr<ProcessContext>& context) {
   if (context && !context->inherited()) return {};
+  if (OtherThreadsWereKilled())
+    return Status(StatusCode::kFailedPrecondition, "the process is exiting").WithPersisted(Persisted::kNo);
   return Status(StatusCode::kFailedPrecondition,
                 context ? "this client was started before fork() and its threads exist only in the parent "
                           "process; start a new client in the child"

@@ -13,6 +13,7 @@
 #include "client/runtime/client_runtime.h"
 #include "client/runtime/option_ranges.h"
 #include "common/env/env.h"
+#include "common/env/platform.h"
 #include "remoting/transport/real_env.h"
 
 namespace orbitmq::client {
@@ -38,8 +39,8 @@ class ProcessContext final {
   // Implements ClientOptions::log_to_stderr for a client of this context, by setting its log callback.
   void SetDefaultLog(ClientOptions& options) const;
   // Whether the context was inherited through fork(). Its threads exist only in the parent, so the child must
-  // not call, wait for or destroy any part of it.
-  bool inherited() const { return inherited_.load(std::memory_order_relaxed); }
+  // not call, wait for or destroy any part of it. The same holds at the end of a Windows process.
+  bool inherited() const { return inherited_.load(std::memory_order_relaxed) || OtherThreadsWereKilled(); }
   // Returns an error if the handle that owns `context` was moved from or inherited through fork().
   static Status CheckUsable(const std::shared_ptr<ProcessContext>& context);
   // Like CheckUsable, but also checks that the calling thread may block.

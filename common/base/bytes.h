@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/base/check.h"
+#include "common/base/system/compiler.h"
 
 namespace orbitmq {
 
@@ -51,13 +52,13 @@ inline size_t ChainBytes(const BytesChain& chain) {
 }
 
 namespace bytes_internal {
-// Uses built-ins because GCC does not compile a byte loop into a single instruction.
 template <class U>
 inline U SwapIfLittleEndian(U bits) {
-  if constexpr (std::endian::native == std::endian::big || sizeof(U) == 1) return bits;
-  if constexpr (sizeof(U) == 2) return __builtin_bswap16(bits);
-  if constexpr (sizeof(U) == 4) return __builtin_bswap32(bits);
-  if constexpr (sizeof(U) == 8) return __builtin_bswap64(bits);
+  if constexpr (std::endian::native == std::endian::big || sizeof(U) == 1) {
+    return bits;
+  } else {
+    return SwapBytes(bits);
+  }
 }
 }  // namespace bytes_internal
 

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "common/base/system/compiler.h"
+
 namespace orbitmq {
 
 // A small seeded random number generator (splitmix64). It is a value type and not thread-safe: each owner
@@ -18,10 +20,7 @@ class Random final {
     return z ^ (z >> 31);
   }
   // Uniform in [0, bound). `bound` must be > 0.
-  uint64_t Below(uint64_t bound) {
-    __extension__ using Wide = unsigned __int128;
-    return static_cast<uint64_t>((static_cast<Wide>(Next()) * bound) >> 64);
-  }
+  uint64_t Below(uint64_t bound) { return HighHalfOfProduct(Next(), bound); }
   // Uniform in [low, high].
   int64_t Between(int64_t low, int64_t high) {
     return low + static_cast<int64_t>(Below(static_cast<uint64_t>(high - low) + 1));

@@ -4,17 +4,13 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <clocale>
 #include <cmath>
 #include <cstdlib>
 #include <vector>
 
+#include "common/base/system/c_library.h"
 #include "common/base/terminal_text.h"
 #include "common/base/utf8.h"
-
-#if defined(__APPLE__)
-#include <xlocale.h>
-#endif
 
 namespace orbitmq {
 namespace strings_internal {
@@ -133,8 +129,6 @@ std::from_chars_result DoubleFromChars(std::string_view text, double& value, std
 #if defined(__cpp_lib_to_chars)
   return std::from_chars(text.data(), text.data() + text.size(), value, format);
 #else
-  // The application's locale may have a decimal comma.
-  static const locale_t kCLocale = newlocale(LC_ALL_MASK, "C", nullptr);
   const std::from_chars_result invalid{text.data(), std::errc::invalid_argument};
   // Unlike from_chars, strtod accepts a plus sign and leading whitespace, and takes the format from a prefix.
   if (text.starts_with('+')) return invalid;
@@ -150,7 +144,7 @@ std::from_chars_result DoubleFromChars(std::string_view text, double& value, std
   for (const std::string_view part : {text.substr(0, sign_bytes), prefix, text.substr(sign_bytes)})
     end = std::copy(part.begin(), part.end(), end);
   errno = 0;
-  const double parsed = strtod_l(copy, &end, kCLocale);
+  const double parsed = StrtodInCLocale(copy, &end);
   const auto used_bytes = static_cast<size_t>(end - copy);
   if (used_bytes <= sign_bytes + prefix.size()) return invalid;
   const char* const rest = text.data() + (used_bytes - prefix.size());

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 
 namespace orbitmq {
 namespace {
@@ -96,7 +97,7 @@ Result<int64_t> ParseTimeText(std::string_view text, DefaultZone default_zone) {
   if (!rest.empty()) return InvalidTime(text);
   // Reject dates such as February 30, which timegm normalizes into the next month.
   std::tm utc = parts;
-  const auto utc_seconds = static_cast<int64_t>(::timegm(&utc));
+  const auto utc_seconds = static_cast<int64_t>(FromUtcParts(utc));
   if (utc.tm_mday != parts.tm_mday || utc.tm_mon != parts.tm_mon) return InvalidTime(text);
   if (utc_offset || default_zone == DefaultZone::kUtc)
     return (utc_seconds - utc_offset.value_or(0) * 60) * 1000 + millis;

@@ -2,6 +2,7 @@
 #include "common/env/file_system.h"
 
 #include "common/base/strings.h"
+#include "common/env/platform.h"
 
 namespace orbitmq {
 namespace {
@@ -11,12 +12,14 @@ constexpr char kBackupSuffix[] = ".bak";
 }  // namespace
 
 std::string DirectoryOf(const std::string& path) {
-  const size_t slash = path.rfind('/');
+  const size_t slash = path.find_last_of(kPathSeparators);
   if (slash == std::string::npos) return ".";
   return slash == 0 ? "/" : path.substr(0, slash);
 }
 
-std::string FileNameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+std::string FileNameOf(const std::string& path) {
+  return path.substr(path.find_last_of(kPathSeparators) + 1);
+}
 
 Result<std::string> ReadWholeFile(FileSystem& files, const std::string& path, uint64_t bytes_max) {
   auto file = files.Open(path, OpenMode::kReadOnly);

@@ -11,6 +11,11 @@
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
+#include <vector>
+
+#include <pwd.h>
+
+#include "common/base/strings.h"
 
 #if defined(__linux__)
 #include <sys/syscall.h>
@@ -71,6 +76,42 @@ int SyncToMedia(int fd) { return fsync(fd); }
 int SyncDataToMedia(int fd) { return fdatasync(fd); }
 
 #endif
+
+long OnlineProcessorCount() { return sysconf(_SC_NPROCESSORS_ONLN); }
+
+std::string EnvironmentVariable(const char* name) {
+  const char* value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+std::string HomeDirectory() {
+  if (std::string home = EnvironmentVariable(kHomeVariable); !home.empty()) return home;
+  passwd entry{};
+  passwd* found = nullptr;
+  std::vector<char> buffer(size_t{16} << 10);
+  getpwuid_r(getuid(), &entry, buffer.data(), buffer.size(), &found);
+  return found == nullptr ? "" : found->pw_dir;
+}
+
+bool IsDistinctInFileNames(char c) { return c != '/'; }
+
+std::string ChangeMarkOf(const std::string& path) {
+  struct stat file {};
+  (void)stat(path.c_str(), &file);  // A missing file has version zero.
+  const timespec changed = StatusChangeTime(file);
+  return StrCat(file.st_ino, " ", file.st_size, " ", changed.tv_sec, ".", changed.tv_nsec);
+}
+
+// The linker's flags keep the library loaded.
+void AtProcessExit(void (*handler)()) { std::atexit(handler); }
+
+bool AtFork(const ForkHandlers& handlers) {
+  return pthread_atfork(handlers.before, handlers.in_parent, handlers.in_child) == 0;
+}
+
+void SleepForever() {
+  for (;;) pause();
+}
 
 bool IsKernelAtLeast(int major, int minor) {
   utsname system{};

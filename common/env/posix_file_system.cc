@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "common/env/posix_file_system.h"
-
+// Implements common/env/real_file_system.h for Linux and macOS.
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -21,6 +20,7 @@
 #include "common/base/strings.h"
 #include "common/env/platform.h"
 #include "common/env/posix_paths.h"
+#include "common/env/real_file_system.h"
 
 namespace orbitmq {
 namespace {
@@ -514,7 +514,7 @@ class PosixFileSystem final : public FileSystem {
 
 }  // namespace
 
-std::unique_ptr<FileSystem> NewPosixFileSystem(LinkRules rules) {
+std::unique_ptr<FileSystem> NewRealFileSystem(LinkRules rules) {
   return std::make_unique<PosixFileSystem>(std::move(rules));
 }
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 
 namespace orbitmq {
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <pthread.h>
-
 #include <exception>
+
+#ifndef _WIN32
+#include <pthread.h>
+#endif
 
 // 1 if pthread_exit() unwinds the stack with an exception that can be caught by its type and rethrown.
 #if defined(__GLIBC__) && defined(__GLIBCXX__)
@@ -18,7 +20,7 @@ namespace orbitmq {
 // Calls `fn`. If `fn` exits the thread, calls `cleanup` before the thread ends. A destructor cannot replace
 // this, because musl and macOS end a thread without unwinding its stack.
 template <class Fn, class Cleanup>
-void OnThreadExit(Fn&& fn, Cleanup cleanup) {
+void OnThreadExit(Fn&& fn, [[maybe_unused]] Cleanup cleanup) {
 #if ORBITMQ_HAS_FORCED_UNWIND
   try {
     fn();
@@ -26,6 +28,8 @@ void OnThreadExit(Fn&& fn, Cleanup cleanup) {
     cleanup();
     throw;
   }
+#elif defined(_WIN32)
+  fn();  // ExitThread runs no cleanup.
 #else
   // An exception must not bypass pthread_cleanup_pop.
   std::exception_ptr thrown;

@@ -13,6 +13,7 @@
 #include "common/base/injected_bug.h"
 #include "common/base/java_int.h"
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 #include "common/filter/limits.h"
 #include "common/message/message_properties.h"
 
@@ -194,9 +195,7 @@ class SqlEvaluation final {
     if (whole.type != Type::kText) return whole.type == Type::kError ? whole : Bool(false);
     if (node.kind == Kind::kStartsWith) return Bool(whole.text.starts_with(part) != node.negated);
     if (node.kind == Kind::kEndsWith) return Bool(whole.text.ends_with(part) != node.negated);
-    // string_view::find can take quadratic time.
-    const bool found = memmem(whole.text.data(), whole.text.size(), part.data(), part.size()) != nullptr;
-    return Bool(found != node.negated);
+    return Bool(ContainsBytes(whole.text, part) != node.negated);
   }
 
   const std::vector<SqlNode>& nodes_;

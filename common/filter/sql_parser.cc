@@ -138,9 +138,9 @@ class SqlParser final {
     token_ = {.at = text_.size()};
     if (!error_.ok()) return;
     const auto before = std::ranges::count_if(text_.substr(0, at), [](char c) { return (c & 0xC0) != 0x80; });
-    const std::string near =
+    const std::string place =
         at == text_.size() ? "the end" : StrCat("\"", Printable(text_.substr(at), 24), "\"");
-    error_ = {StatusCode::kInvalidArgument, StrCat("at position ", before + 1, " (", near, "): ", why)};
+    error_ = {StatusCode::kInvalidArgument, StrCat("at position ", before + 1, " (", place, "): ", why)};
   }
 
   void FailExpected(std::string_view what) {

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "common/message/message_codec.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <cstring>
 
 #include "common/base/bytes.h"
 #include "common/base/crc32.h"
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 #include "common/message/limits.h"
 #include "common/message/message_properties.h"
 #include "common/message/sys_flag.h"

@@ -6,6 +6,7 @@
 
 #include "common/base/bytes.h"
 #include "common/base/strings.h"
+#include "common/base/system/c_library.h"
 
 namespace orbitmq {
 namespace {
@@ -121,7 +122,7 @@ int64_t UniqueIdGenerator::MonthStart(int64_t now_ms) {
   if (now_ms >= next_month_ms_) {
     const auto seconds = static_cast<std::time_t>(now_ms / 1000);
     std::tm local = {};
-    ::localtime_r(&seconds, &local);
+    ToLocalParts(seconds, local);
     month_start_ms_ = LocalMonthMillis(local, local.tm_mon);
     next_month_ms_ = LocalMonthMillis(local, local.tm_mon + 1);
   }

@@ -8,7 +8,7 @@
 
 #include <gflags/gflags.h>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "common/process/flags.h"
 #include "common/process/running_server.h"
 #include "common/process/serving.h"
@@ -93,7 +93,7 @@ Status Serve(process::FileLogger& log) {
 
 int Run() {
   process::BlockSignals();
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   const auto log = process::OpenLog(*files, FLAGS_log, FLAGS_log_level);
   if (!log.ok()) return process::Fail("mqcontroller", log.status());
   if (Status served = Serve(**log); !served.ok()) return process::Fail("mqcontroller", served, log->get());

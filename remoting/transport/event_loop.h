@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -8,6 +9,7 @@
 #include <mutex>
 #include <span>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -16,23 +18,13 @@
 #include "orbitmq/result.h"
 #include "remoting/transport/adaptive_spin.h"
 #include "remoting/transport/run_queue.h"
+#include "remoting/transport/system/sockets.h"
+#include "remoting/transport/system/threads.h"
 
 struct event;
 struct event_base;
 
 namespace orbitmq::net {
-
-// The monotonic clock that executors and RealEnv share.
-MonoTime SteadyNow();
-
-// How an executor's thread waits for work. Threads: Wake from any thread, the rest on the executor's thread.
-class Waiter : public Sleeper {
- public:
-  // Called once per iteration of the executor's loop, after the tasks and timers have run.
-  virtual void OnIterationEnd() = 0;
-  // Returns at `until`, after Wake, or when there is input. With a time in the past it only checks for input.
-  virtual void Wait(MonoTime until) = 0;
-};
 
 class EventLoop;
 
@@ -67,6 +59,8 @@ class EventLoop final : public Waiter {
   event_base* base() const { return base_; }
   // A read buffer that all connections of the loop share, so that idle connections need no memory.
   std::span<char> scratch();
+  // Likewise, room for the pieces of one send.
+  std::span<std::string_view> send_pieces() { return send_pieces_; }
   // Calls hook->OnIterationEnd() once at the end of this loop iteration. A hook registered by a running hook
   // is called in the next iteration.
   void RunAtIterationEnd(IterationHook* hook);
@@ -77,34 +71,31 @@ class EventLoop final : public Waiter {
   // Records that input arrived, which ends a spin. Callbacks of the event_base must call this.
   void RecordInput() { has_input_ = true; }
   // See ReleaseInheritedSockets (real_env.h).
-  void ReleaseDescriptors();
+  void ReleaseDescriptors() { wake_.ReleaseInChild(base_); }
 
   void OnIterationEnd() override;
   void Wait(MonoTime until) override;
-  void Wake() override;
+  void Wake() override { wake_.Signal(); }
 
  private:
   EventLoop() = default;
   Status Open();
-  // Returns false and sets errno on failure.
-  bool OpenDescriptors();
   // Spins for at most `span`. Returns whether an event arrived.
   bool Spin(Duration span);
-  static void OnWakeUp(int fd, short what, void* self);
-  static void OnTimer(int fd, short what, void* self);
+  static void OnWakeUp(SocketHandle fd, short what, void* self);
+  static void OnTimer(SocketHandle fd, short what, void* self);
   void ArmTimer(MonoTime until);
 
   event_base* base_ = nullptr;
-  // One eventfd, or the two ends of a pipe without ORBITMQ_LINUX_IO.
-  int wake_read_fd_ = -1;
-  int wake_write_fd_ = -1;
+  WakeChannel wake_;
   event* wake_event_ = nullptr;
   // A timerfd, because libevent's own timers use a clock with a resolution of only 1 to 10 ms.
   // Without ORBITMQ_LINUX_IO there is none, and timer_event_ is a timer of libevent.
-  int timer_fd_ = -1;
+  Socket timer_;
   event* timer_event_ = nullptr;
   MonoTime timer_at_ = kNever;  // The time for which the timer is set.
   std::unique_ptr<char[]> scratch_;
+  std::array<std::string_view, kPiecesPerSend> send_pieces_;
   std::vector<IterationHook*> hooks_;
   std::vector<IterationHook*> running_hooks_;
   AdaptiveSpin spin_;
@@ -126,15 +117,6 @@ class Mailbox final {
   Mutex mutex_;
   ThreadExecutor* executor_ ORBITMQ_GUARDED_BY(mutex_);
 };
-
-// The signals that the calling thread blocks.
-SignalMask CurrentSignalMask();
-
-// Starts a thread with the asynchronous signals blocked, so that only the embedding application's threads
-// receive them. Faults and SIGPROF stay as in the calling thread, so that crash handlers and profilers work.
-// Fails with kResourceExhausted, naming the exhausted resource and the limit to raise; `run` is then
-// destroyed.
-Result<std::thread> NewThread(UniqueFunction<void()> run);
 
 // A serial executor with its own thread. Executors of kind kIo also have an EventLoop.
 class ThreadExecutor final : public Executor {

@@ -1,21 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/transport/host_resolver.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <deque>
 #include <map>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
 #include "common/env/platform.h"
-#include "remoting/transport/event_loop.h"
+#include "remoting/transport/system/sockets.h"
+#include "remoting/transport/system/threads.h"
 
 namespace orbitmq::net {
 namespace {
@@ -25,21 +21,21 @@ Status ResolutionFailed(const std::string& host, std::string_view reason) {
 }
 
 Result<SocketAddresses> AddressesOfHost(const std::string& host, int flags) {
+  StartSocketLibrary();
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = flags;
   addrinfo* found = nullptr;
   const int error = getaddrinfo(host.c_str(), nullptr, &hints, &found);
-  if (error == EAI_SYSTEM) return ResolutionFailed(host, std::generic_category().message(errno));
-  if (error != 0) return ResolutionFailed(host, gai_strerror(error));
+  if (error != 0) return ResolutionFailed(host, LookupErrorText(error));
   SocketAddresses addresses;
   for (const addrinfo* entry = found; entry != nullptr; entry = entry->ai_next) {
     if (entry->ai_family != AF_INET && entry->ai_family != AF_INET6) continue;
     SocketAddress address;
     std::copy_n(reinterpret_cast<const char*>(entry->ai_addr), entry->ai_addrlen,
                 reinterpret_cast<char*>(&address.storage));
-    address.size = entry->ai_addrlen;
+    address.size = static_cast<socklen_t>(entry->ai_addrlen);
     addresses.push_back(address);
   }
   freeaddrinfo(found);
@@ -53,7 +49,7 @@ SocketAddress SocketAddress::WithPort(uint16_t port) const {
   // Both families keep the port at the same offset.
   static_assert(offsetof(sockaddr_in, sin_port) == offsetof(sockaddr_in6, sin6_port));
   SocketAddress copy = *this;
-  const in_port_t wire_port = htons(port);
+  const uint16_t wire_port = htons(port);
   std::copy_n(reinterpret_cast<const char*>(&wire_port), sizeof(wire_port),
               reinterpret_cast<char*>(&copy.storage) + offsetof(sockaddr_in, sin_port));
   return copy;
@@ -81,12 +77,11 @@ class HostResolver::Lookups final : public std::enable_shared_from_this<Lookups>
       if (!first) return;
       if (thread_count_ >= options_.threads_max) return queued_.push_back(host);
       // The thread starts under the lock, so that no name is queued for a thread that then fails to start.
-      auto thread = NewThread([self = shared_from_this(), host] { self->Work(host); });
-      if (thread.ok()) {
+      started = StartDetachedThread([self = shared_from_this(), host] { self->Work(host); });
+      if (started.ok()) {
         ++thread_count_;
-        return thread->detach();
+        return;
       }
-      started = thread.status();
     }
     Finish(host, ResolutionFailed(host, started.text()));
   }

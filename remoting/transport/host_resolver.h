@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <sys/socket.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -11,6 +9,7 @@
 #include <vector>
 
 #include "common/base/completion.h"
+#include "common/base/system/c_library.h"
 #include "orbitmq/result.h"
 #include "remoting/transport/limits.h"
 

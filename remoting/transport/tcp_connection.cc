@@ -1,24 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/transport/tcp_connection.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <sys/uio.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <chrono>
 #include <cstring>
-#include <system_error>
 
 #include <event2/event.h>
 
-#include "common/env/platform.h"
 #include "remoting/transport/limits.h"
 
 namespace orbitmq::net {
@@ -30,7 +18,6 @@ constexpr size_t kShortLeftoverBytes = size_t{64} << 10;
 // Pieces up to this size are coalesced by copying, which is cheaper than an iovec and a reference for each.
 constexpr size_t kCopiedPieceBytes = 1024;
 constexpr size_t kCopiedRunBytes = size_t{64} << 10;
-constexpr size_t kPiecesPerSend = 256;  // At most IOV_MAX (1024).
 constexpr size_t kBytesPerSend = size_t{4} << 20;
 // Limit on the unsent bytes that the kernel buffers per connection, excluding data in flight. With the
 // kernel's default of 4 MiB, a thousand peers that stop reading would exhaust the machine's TCP memory. Bytes
@@ -49,45 +36,19 @@ struct Keepalive {
 constexpr Keepalive kDefaultKeepalive{10, 5, 4};
 constexpr Keepalive kClientKeepalive{1, 1, 3};
 
-#if defined(__APPLE__)
-constexpr int kKeepaliveIdleOption = TCP_KEEPALIVE;
-#else
-constexpr int kKeepaliveIdleOption = TCP_KEEPIDLE;
-#endif
-
 void SetKeepalive(const Socket& socket, const Keepalive& keepalive) {
-  const int on = 1;
-  setsockopt(socket.fd(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-  setsockopt(socket.fd(), IPPROTO_TCP, kKeepaliveIdleOption, &keepalive.idle_seconds, sizeof(int));
-  setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPINTVL, &keepalive.interval_seconds, sizeof(int));
-  setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPCNT, &keepalive.probe_count, sizeof(int));
+  socket.SetOption(SOL_SOCKET, SO_KEEPALIVE, 1);
+  SetKeepaliveIdleTime(socket, keepalive.idle_seconds);
+  socket.SetOption(IPPROTO_TCP, TCP_KEEPINTVL, keepalive.interval_seconds);
+  socket.SetOption(IPPROTO_TCP, TCP_KEEPCNT, keepalive.probe_count);
 }
 
-// Whether the peer's host is known to have acknowledged everything that the kernel accepted.
-bool SendBufferIsEmpty(const Socket& socket) {
-  int bytes = 0;
-#if defined(__APPLE__)
-  socklen_t size = sizeof(bytes);
-  return getsockopt(socket.fd(), SOL_SOCKET, SO_NWRITE, &bytes, &size) == 0 && bytes == 0;
-#else
-  return ioctl(socket.fd(), TIOCOUTQ, &bytes) == 0 && bytes == 0;
-#endif
+Status ConnectionFailure(const Endpoint& remote, int error) {
+  return {StatusCode::kUnavailable,
+          "connection with " + remote.ToString() + " failed: " + SocketErrorText(error)};
 }
 
 }  // namespace
-
-Socket& Socket::operator=(Socket&& other) noexcept {
-  if (this != &other) {
-    Close();
-    fd_ = std::exchange(other.fd_, -1);
-  }
-  return *this;
-}
-
-void Socket::Close() {
-  if (fd_ >= 0) close(fd_);
-  fd_ = -1;
-}
 
 Endpoint EndpointOf(const sockaddr* address) {
   char text[INET6_ADDRSTRLEN] = "";
@@ -108,28 +69,17 @@ Endpoint EndpointOf(const sockaddr* address) {
   return {};
 }
 
-Status SocketError(StatusCode code, std::string_view operation, int error) {
-  return {code, std::string(operation) + ": " + std::generic_category().message(error)};
-}
-
 TcpConnection::TcpConnection(Socket socket, ThreadExecutor& executor)
     : executor_(executor), socket_(std::move(socket)) {
   sockaddr_storage address{};
   socklen_t size = sizeof(address);
   if (getsockname(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0)
     local_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
-  bool has_peer = getpeername(socket_.fd(), reinterpret_cast<sockaddr*>(&address), &size) == 0;
-#if defined(__linux__)
-  // getpeername fails after a reset, but the peer's requests can still be read and must not escape the rules
-  // for its address. SO_PEERNAME needs the exact size, which getsockname has returned.
-  has_peer = has_peer || getsockopt(socket_.fd(), SOL_SOCKET, SO_PEERNAME, &address, &size) == 0;
-#endif
-  if (has_peer) remote_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
-  const int on = 1;
-  setsockopt(socket_.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  if (FindPeerAddress(socket_, address, size))
+    remote_ = EndpointOf(reinterpret_cast<const sockaddr*>(&address));
+  socket_.SetOption(IPPROTO_TCP, TCP_NODELAY, 1);
   SetKeepalive(socket_, kDefaultKeepalive);
-  setsockopt(socket_.fd(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kKernelUnsentBytesMax,
-             sizeof(kKernelUnsentBytesMax));
+  LimitUnsentBytes(socket_, kKernelUnsentBytesMax);
   event_base* base = executor_.loop()->base();
   read_event_ = event_new(base, socket_.fd(), EV_READ | EV_PERSIST, &TcpConnection::OnReadable, this);
   write_event_ = event_new(base, socket_.fd(), EV_WRITE | EV_PERSIST, &TcpConnection::OnWritable, this);
@@ -168,7 +118,9 @@ void TcpConnection::ResumeReading() {
   }
 }
 
-void TcpConnection::OnReadable(int, short, void* self) { static_cast<TcpConnection*>(self)->ReadOnce(); }
+void TcpConnection::OnReadable(SocketHandle, short, void* self) {
+  static_cast<TcpConnection*>(self)->ReadOnce();
+}
 
 void TcpConnection::ReadOnce() {
   executor_.loop()->RecordInput();
@@ -188,11 +140,9 @@ void TcpConnection::ReadOnce() {
   // Deliver buffered input before reading more. Otherwise the buffer would grow without bound for a consumer
   // that pauses often.
   const bool redeliver = std::exchange(redeliver_, false) && leftover_.size > 0;
-  const ssize_t got = redeliver ? 0 : recv(socket_.fd(), start + leftover_.size, capacity, 0);
-  if (got < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR) {
-    Fail(SocketError(StatusCode::kUnavailable, "connection with " + remote_.ToString() + " failed", errno));
-    return;
-  }
+  const int64_t got = redeliver ? 0 : ReceiveSome(socket_, {start + leftover_.size, capacity});
+  if (const int error = got < 0 ? LastSocketError() : 0; got < 0 && !MustWaitForSocket(error))
+    return Fail(ConnectionFailure(remote_, error));
   const size_t fresh = got > 0 ? static_cast<size_t>(got) : 0;
   if (got == 0 && !redeliver) eof_ = true;
   if (fresh > 0 || redeliver) {
@@ -261,11 +211,11 @@ void TcpConnection::Write(BytesChain pieces) {
   for (Bytes& piece : pieces) {
     if (piece.empty()) continue;
     pending_bytes_ += piece.size();
-    const bool small = piece.size() <= kCopiedPieceBytes;
-    if (small && !outgoing_.empty() && outgoing_.back().shared.empty() &&
+    const bool is_short = piece.size() <= kCopiedPieceBytes;
+    if (is_short && !outgoing_.empty() && outgoing_.back().shared.empty() &&
         outgoing_.back().copied.size() < kCopiedRunBytes) {
       outgoing_.back().copied.append(piece.view());
-    } else if (small) {
+    } else if (is_short) {
       outgoing_.push_back({std::string(piece.view()), {}});
     } else {
       outgoing_.push_back({{}, std::move(piece)});
@@ -275,7 +225,7 @@ void TcpConnection::Write(BytesChain pieces) {
   if (pending_bytes_ > 0 && !write_blocked_) executor_.loop()->RunAtIterationEnd(this);
 }
 
-void TcpConnection::OnWritable(int, short, void* self) {
+void TcpConnection::OnWritable(SocketHandle, short, void* self) {
   auto* connection = static_cast<TcpConnection*>(self);
   event_del(connection->write_event_);
   connection->write_blocked_ = false;
@@ -288,7 +238,7 @@ void TcpConnection::OnIterationEnd() {
   if (!outgoing_.empty() && !SendOnce()) return;
   const bool low = above_high_watermark_ && pending_bytes_ <= limits::kConnectionWriteLowBytes;
   if (outgoing_.empty() && closing_) {
-    shutdown(socket_.fd(), SHUT_WR);
+    ShutDownSending(socket_);
     Fail(Status::Ok());
     return;
   }
@@ -301,7 +251,7 @@ void TcpConnection::OnIterationEnd() {
 
 // Returns false if the connection broke; this object may then be destroyed.
 bool TcpConnection::SendOnce() {
-  std::array<iovec, kPiecesPerSend> pieces;
+  const auto pieces = executor_.loop()->send_pieces();
   size_t count = 0;
   size_t bytes = 0;
   size_t skip = front_sent_bytes_;
@@ -309,20 +259,16 @@ bool TcpConnection::SendOnce() {
     if (count == pieces.size() || bytes >= kBytesPerSend) break;
     const std::string_view view = out.view().substr(skip);
     skip = 0;
-    pieces[count++] = {const_cast<char*>(view.data()), view.size()};
+    pieces[count++] = view;
     bytes += view.size();
   }
-  msghdr message{};
-  message.msg_iov = pieces.data();
-  message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(count);
-  const ssize_t sent = sendmsg(socket_.fd(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
-  if (sent < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR) {
-    SendFailed(
-        SocketError(StatusCode::kUnavailable, "connection with " + remote_.ToString() + " failed", errno));
+  const int64_t sent = SendSome(socket_, pieces.first(count));
+  if (const int error = sent < 0 ? LastSocketError() : 0; sent < 0 && !MustWaitForSocket(error)) {
+    SendFailed(ConnectionFailure(remote_, error));
     return false;
   }
   if (sent > 0) ConsumeSent(static_cast<size_t>(sent));
-  if (sent < 0 ? errno != EINTR : static_cast<size_t>(sent) < bytes) {
+  if (sent < static_cast<int64_t>(bytes)) {
     write_blocked_ = true;
     event_add(write_event_, nullptr);
   }
@@ -350,38 +296,19 @@ void TcpConnection::CloseAfterFlush() {
   });
 }
 
-Duration TcpConnection::StalledFor() const {
-#if ORBITMQ_LINUX_IO
-  tcp_info info{};
-  socklen_t size = sizeof(info);
-  if (getsockopt(socket_.fd(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return Duration::zero();
-  // Data that a local firewall drops is never transmitted; TCP sends probes instead. A single unanswered
-  // probe is normal for one round trip.
-  if (info.tcpi_retransmits == 0 && info.tcpi_probes < 2) return Duration::zero();
-  return std::chrono::milliseconds(info.tcpi_last_ack_recv);
-#else
-  return Duration::zero();  // See EnableFastKeepalive.
-#endif
-}
+Duration TcpConnection::StalledFor() const { return StallTime(socket_); }
 
 void TcpConnection::EnableFastKeepalive() {
   SetKeepalive(socket_, kClientKeepalive);
-#if defined(__APPLE__)
-  // macOS does not report the time of the last acknowledgement, so its kernel has to close a stalled
-  // connection.
-  const int seconds = 3;
-  setsockopt(socket_.fd(), IPPROTO_TCP, TCP_RXT_CONNDROPTIME, &seconds, sizeof(seconds));
-#endif
+  CloseWhenStalled(socket_, kClientKeepalive.interval_seconds * kClientKeepalive.probe_count);
 }
 
 void TcpConnection::Abort() {
   CHECK_ON(executor_);
   if (socket_.fd() < 0) return;
   // Peers log a reset as an error, so it is used only if there is something to discard.
-  if (!SendBufferIsEmpty(socket_)) {
-    const linger reset{.l_onoff = 1, .l_linger = 0};
-    setsockopt(socket_.fd(), SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
-  }
+  if (!SendBufferIsEmpty(socket_))
+    socket_.SetOption(SOL_SOCKET, SO_LINGER, linger{.l_onoff = 1, .l_linger = 0});
   StopWatching();
   socket_.Close();
 }

@@ -4,36 +4,17 @@
 #include <deque>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "common/env/network.h"
 #include "remoting/transport/event_loop.h"
 #include "remoting/transport/transport.h"
 
 struct event;
-struct sockaddr;
 
 namespace orbitmq::net {
 
-// Owns a file descriptor and closes it on destruction.
-class Socket final {
- public:
-  Socket() = default;
-  explicit Socket(int fd) : fd_(fd) {}
-  Socket(Socket&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Socket& operator=(Socket&& other) noexcept;
-  ~Socket() { Close(); }
-  int fd() const { return fd_; }
-  void Close();
-
- private:
-  int fd_ = -1;
-};
-
 // Numeric host and port. An IPv4 address that is mapped into IPv6 is written as IPv4.
 Endpoint EndpointOf(const sockaddr* address);
-// Returns a Status with the text "<operation>: <errno message>".
-Status SocketError(StatusCode code, std::string_view operation, int error);
 
 // A Connection on a non-blocking TCP socket.
 //
@@ -74,8 +55,8 @@ class TcpConnection final : public Connection, public Transport, private Iterati
     size_t capacity = 0;
   };
 
-  static void OnReadable(int fd, short what, void* self);
-  static void OnWritable(int fd, short what, void* self);
+  static void OnReadable(SocketHandle fd, short what, void* self);
+  static void OnWritable(SocketHandle fd, short what, void* self);
   void OnIterationEnd() override;
   void ReadOnce();
   void Deliver(char* from, size_t size);

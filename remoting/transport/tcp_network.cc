@@ -1,89 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remoting/transport/tcp_network.h"
 
-#include <netinet/in.h>
-#include <sys/resource.h>
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <climits>
 #include <list>
 #include <string>
-#include <system_error>
 #include <utility>
 
 #include <event2/event.h>
 
-#include "common/env/platform.h"
 #include "remoting/transport/event_loop.h"
 #include "remoting/transport/tcp_connection.h"
 
 namespace orbitmq::net {
 namespace {
 
-constexpr int kListenBacklog = 1024;
 constexpr int kAcceptsPerIteration = 64;
 // How long the listener waits before it accepts again when the process has no file descriptor left.
 constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
-// File descriptors that connections may not use: one per commit log segment, up to 256 for consume queue
-// files, and some for briefly opened files.
-constexpr rlim_t kDescriptorsForFiles = 4096;
 // How long an address has before the next one is tried beside it, as RFC 8305 recommends.
 constexpr Duration kNextAddressDelay = std::chrono::milliseconds(250);
 constexpr Duration kRejectionLogInterval = std::chrono::seconds(10);
-
-std::string ErrnoText(int error) {
-  const std::string reason = std::generic_category().message(error);
-  return error == EMFILE ? reason + " (raise the limit: ulimit -n)" : reason;
-}
-
-int DescriptorsForConnections() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur > INT_MAX) return INT_MAX;
-  return static_cast<int>(limit.rlim_cur - std::min(limit.rlim_cur / 2, kDescriptorsForFiles));
-}
 
 ThreadExecutor& LoopOf(Executor& executor) {
   auto* real = dynamic_cast<ThreadExecutor*>(&executor);
   ORBITMQ_CHECK(real != nullptr && real->loop() != nullptr, "the network needs kIo executors of its own Env");
   return *real;
 }
-
-#if ORBITMQ_LINUX_IO
-
-Socket NewSocket(int family) {
-  return Socket(socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_TCP));
-}
-
-Socket AcceptSocket(const Socket& listener) {
-  return Socket(accept4(listener.fd(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-}
-
-#else
-
-// Takes the result of socket() or accept(). On failure, the socket is closed and errno is set.
-Socket PrepareSocket(int fd) {
-  Socket socket(fd);
-  bool prepared = fd >= 0 && SetNonBlockingAndCloseOnExec(fd);
-#if defined(SO_NOSIGPIPE)
-  // macOS sends SIGPIPE to the process, so blocking it on the I/O thread does not protect the application.
-  const int on = 1;
-  prepared = prepared && setsockopt(fd, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof(on)) == 0;
-#endif
-  const int error = errno;
-  if (!prepared) socket.Close();
-  errno = error;
-  return socket;
-}
-
-Socket NewSocket(int family) { return PrepareSocket(socket(family, SOCK_STREAM, IPPROTO_TCP)); }
-
-Socket AcceptSocket(const Socket& listener) { return PrepareSocket(accept(listener.fd(), nullptr, nullptr)); }
-
-#endif
 
 // Keeps the order within each family, so that a dead family delays the other by only one address.
 SocketAddresses AlternateFamilies(const SocketAddresses& addresses) {
@@ -143,8 +88,9 @@ class ConnectAttempt final : public std::enable_shared_from_this<ConnectAttempt>
       Socket socket = NewSocket(address.storage.ss_family);
       if (socket.fd() >= 0 && connect(socket.fd(), address.get(), address.size) == 0)
         return Succeed(std::move(socket));
-      if (socket.fd() >= 0 && errno == EINPROGRESS) return Watch(std::move(socket));
-      last_failure_ = ErrnoText(errno);
+      const int error = LastSocketError();
+      if (socket.fd() >= 0 && MustWaitForConnect(error)) return Watch(std::move(socket));
+      last_failure_ = SocketErrorText(error);
     }
     if (candidates_.empty()) Finish(Status(StatusCode::kUnavailable, last_failure_));
   }
@@ -174,10 +120,9 @@ class ConnectAttempt final : public std::enable_shared_from_this<ConnectAttempt>
     Socket socket = std::move(candidate.socket);
     candidates_.remove_if([&candidate](const Candidate& other) { return &other == &candidate; });
     int error = 0;
-    socklen_t size = sizeof(error);
-    if (getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+    if (!socket.GetOption(SOL_SOCKET, SO_ERROR, error)) error = LastSocketError();
     if (error == 0) return Succeed(std::move(socket));
-    last_failure_ = ErrnoText(error);
+    last_failure_ = SocketErrorText(error);
     TryNext();
   }
 
@@ -235,7 +180,7 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
   // Callable from any thread. The port is free when Stop returns; the remaining cleanup runs on the executor.
   void Stop() {
     if (stopped_.exchange(true, std::memory_order_acq_rel)) return;
-    shutdown(socket_.fd(), SHUT_RDWR);
+    StopListening(socket_);
     accept_executor().Post([self = shared_from_this()] {
       if (self->event_ != nullptr) event_free(std::exchange(self->event_, nullptr));
       self->pause_.Cancel();
@@ -313,30 +258,9 @@ class TcpListener final : public Listener {
   Endpoint local_;
 };
 
-// Binds to one address and listens on it.
-Result<Socket> BindAndListen(const SocketAddress& host, const Endpoint& requested) {
+Result<Socket> ListenAt(const SocketAddress& host, const Endpoint& requested) {
   const SocketAddress address = host.WithPort(requested.port);
-  Socket socket = NewSocket(address.storage.ss_family);
-  const int on = 1;
-  const int off = 0;
-  int error = socket.fd() < 0 ? errno : 0;
-  if (error == 0) {
-    setsockopt(socket.fd(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    // The IPv6 wildcard address accepts IPv4 connections too.
-    if (address.storage.ss_family == AF_INET6)
-      setsockopt(socket.fd(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-    if (bind(socket.fd(), address.get(), address.size) != 0 || listen(socket.fd(), kListenBacklog) != 0)
-      error = errno;
-  }
-  if (error == 0) return socket;
-  const std::string what = "cannot listen on " + requested.ToString();
-  if (error == EADDRINUSE)
-    return SocketError(
-        StatusCode::kAlreadyExists,
-        what + ": the port is in use by another process; stop that process or choose another port", error);
-  if (error == EAFNOSUPPORT || error == EADDRNOTAVAIL)
-    return SocketError(StatusCode::kUnavailable, what + ": no such address on this machine", error);
-  return SocketError(StatusCode::kIoError, what, error);
+  return BindAndListen(address.get(), address.size, requested);
 }
 
 class TcpNetwork final : public Network {
@@ -354,11 +278,11 @@ class TcpNetwork final : public Network {
     if (!addresses.ok())
       return Status(StatusCode::kIoError, std::string(addresses.status().text()))
           .Annotate("cannot listen on " + requested.ToString());
-    Result<Socket> socket = BindAndListen(addresses->front(), requested);
+    Result<Socket> socket = ListenAt(addresses->front(), requested);
     if (wildcard && !socket.ok() && socket.status().code() == StatusCode::kUnavailable) {
       // The machine has no IPv6.
       addresses = ParseHostAddress("0.0.0.0");
-      if (addresses.ok()) socket = BindAndListen(addresses->front(), requested);
+      if (addresses.ok()) socket = ListenAt(addresses->front(), requested);
     }
     if (!socket.ok()) {
       if (socket.status().code() != StatusCode::kUnavailable) return socket.status();

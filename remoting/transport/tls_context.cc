@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Implements TlsContext of remoting/transport/tls.h.
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <atomic>
-#include <cstdlib>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,6 +15,7 @@
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
 #include "common/env/platform.h"
+#include "remoting/transport/system/process.h"
 #include "remoting/transport/tls.h"
 #include "remoting/transport/tls_internal.h"
 
@@ -63,18 +61,6 @@ Status LoadIdentity(SSL_CTX* context, const TlsOptions& options) {
   SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
   SSL_CTX_set_default_passwd_cb(context, nullptr);
   return status;
-}
-
-void LoadSystemTrust(SSL_CTX* context) {
-  SSL_CTX_set_default_verify_paths(context);
-  struct stat info {};
-  const bool has_own_store = stat(X509_get_default_cert_dir(), &info) == 0 ||
-                             std::getenv(X509_get_default_cert_file_env()) != nullptr ||
-                             std::getenv(X509_get_default_cert_dir_env()) != nullptr;
-  for (const char* path : kSystemCaBundles) {
-    if (has_own_store || SSL_CTX_load_verify_locations(context, path, nullptr) == 1) break;
-  }
-  ERR_clear_error();
 }
 
 Status LoadTrust(SSL_CTX* context, const TlsOptions& options) {
@@ -239,11 +225,7 @@ std::string FileVersions(const TlsOptions& options) {
   std::string versions;
   for (const std::string* path :
        {&options.certificate_path, &options.private_key_path, &options.trusted_ca_path}) {
-    if (path->empty()) continue;
-    struct stat file {};
-    (void)stat(path->c_str(), &file);  // A missing file has version zero.
-    const timespec changed = StatusChangeTime(file);
-    StrAppend(versions, file.st_ino, " ", file.st_size, " ", changed.tv_sec, ".", changed.tv_nsec, ";");
+    if (!path->empty()) StrAppend(versions, ChangeMarkOf(*path), ";");
   }
   return versions;
 }

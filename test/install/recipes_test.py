@@ -18,7 +18,7 @@ from harness import Report
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
 # Maps a pkg-config or find_package name to its vcpkg and Conan name (currently the same for both).
-PORTS = {"openssl": "openssl", "zlib": "zlib", "libevent": "libevent", "libevent_pthreads": "libevent",
+PORTS = {"openssl": "openssl", "zlib": "zlib", "libevent": "libevent",
          "liblz4": "lz4", "libzstd": "zstd", "libdeflate": "libdeflate", "RapidJSON": "rapidjson"}
 
 

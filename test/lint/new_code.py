@@ -41,6 +41,11 @@ NODE_MODULES = ROOT / "build/linters/node/node_modules"
 LANGUAGES = {".cc": "C++", ".cpp": "C++", ".h": "C++", ".py": "Python", ".js": "JavaScript",
              ".cjs": "JavaScript", ".mjs": "JavaScript"}
 BROWSER_FOLDER = "tools/console/web/"
+# For files with "windows" in their path. MinGW lacks the libraries' headers, and the host's will do except
+# for libevent's configuration.
+WINDOWS_FLAGS = ["--target=x86_64-w64-mingw32", "-std=c++20", "-DWIN32_LEAN_AND_MEAN", "-DNOMINMAX",
+                 "-idirafter/usr/include", f"-idirafter/usr/include/{os.uname().machine}-linux-gnu",
+                 "-DEVENT2_EVENT_CONFIG_H_INCLUDED_", "-DEVENT__HAVE_STDINT_H", "-DEVENT__SIZEOF_SIZE_T=8"]
 
 
 def language(path: str, text: str) -> str | None:
@@ -82,7 +87,9 @@ def translation_units(root: pathlib.Path, paths: list[str]) -> Iterator[tuple[li
                 for entry in json.loads((root / COMPILE_COMMANDS).read_text())}
     every_word = sorted(set(itertools.chain(*commands.values())))
     includes = [word for word in every_word if word.startswith("-I")]
-    left = {root / path: path for path in paths}
+    windows = [path for path in paths if "windows" in path]
+    yield from (([path], [*includes, *WINDOWS_FLAGS]) for path in windows)
+    left = {root / path: path for path in paths if path not in windows}
     for unit, words in commands.items():
         members = [unit]
         if unit.parent.name.endswith("_united"):

@@ -97,6 +97,7 @@ VIOLATIONS = {
     ],
     "line-length": [{"store/a.cc": C + "x" * 111 + "\n"}],
     "banned-calls": [_source(line) for line in (
+        "#ifdef _WIN32", "#if defined(__APPLE__)",
         "std::thread t;", "std::jthread t;", "auto f = std::async(G);", "pthread_create(&t, 0, F, 0);",
         "std::this_thread::sleep_for(x);", "usleep(3);", "  ::sleep(1);", "  sleep(1);",
         "auto t = std::chrono::system_clock::now();", "std::chrono::steady_clock::time_point p;",

@@ -340,7 +340,8 @@ def class_size(tree):
         owners = {match.group(1): function.first for function in cxx_text.functions(code)[0]
                   if (match := METHOD_OWNER.match(function.head))}
         for owner, line in owners.items():
-            home = homes.setdefault((module_of(path), owner), path)
+            # A file for Windows replaces its counterpart.
+            home = homes.setdefault((module_of(path), owner, "/windows_" in path), path)
             if home != path:
                 yield home, line, f"{owner[:-2]} continues in {path}; extract a collaborator instead"
 
@@ -401,6 +402,8 @@ def banned_calls(tree):
     for pattern, instead in BANNED_CALLS.items():
         for path, number, match in grep(tree, paths, pattern):
             yield path, number, f"`{match.group().strip()}` outside the seam files; use {instead}"
+    for path, number, match in grep(tree, paths, r"\b(_WIN32|_MSC_VER|__APPLE__)\b"):
+        yield path, number, f"`{match.group()}` outside the seam files; add a function to one of them"
 
 
 COMMAND = re.compile(r"\b(mqadmin|mqstore|chmod|sh) ")

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "namesrv/kv_config.h"
 #include "test/sim/file_corruption.h"
 
@@ -29,7 +29,7 @@ class MemoryLogger final : public Logger {
 
 class KvConfigTest : public testing::Test {
  protected:
-  KvConfigTest() : files_(NewPosixFileSystem()) {
+  KvConfigTest() : files_(NewRealFileSystem()) {
     directory_ = testing::TempDir() + "kv_config_test_" + std::to_string(::getpid());
     std::filesystem::remove_all(directory_);
   }

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "test/common/temp_directory.h"
 #include "test/store/files_override_env.h"
 #include "test/store/store_fixture.h"
@@ -14,7 +14,7 @@ namespace orbitmq::store {
 class PosixHarness final : public StoreHarness {
  public:
   explicit PosixHarness(uint64_t seed)
-      : StoreHarness(seed), posix_(NewPosixFileSystem()), wrapped_env_(env_, *posix_) {
+      : StoreHarness(seed), posix_(NewRealFileSystem()), wrapped_env_(env_, *posix_) {
     options.root = directory_.path() + "/store";
     options.disk_ratio_base_bytes = int64_t{1} << 30;  // The disk may be large and nearly full.
   }

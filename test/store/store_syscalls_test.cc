@@ -3,7 +3,7 @@
 // bytes. common/env/posix_file_system must hide this from the layers above.
 #include <cerrno>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "store/index/index_file.h"
 #include "store/log/segment_file.h"
 #include "test/common/syscall_faults.h"
@@ -52,7 +52,7 @@ TEST(IndexSlotsTest, DiskFullAtAnyWrite_SyncFailsAndItsRetryStoresEverySlot) {
   constexpr int32_t kHashes[] = {7, 200'000, 499'999};
   for (uint64_t write = 1; write <= std::size(kHashes); ++write) {  // The first one includes the header.
     const TempDirectory directory;
-    const auto files = NewPosixFileSystem();
+    const auto files = NewRealFileSystem();
     const auto index = IndexFile::Create(*files, directory / "index", kShape, {}).value();
     for (const int32_t hash : kHashes) ASSERT_TRUE(index->Put(hash, {100}, FromEpochMillis(1)));
     ASSERT_TRUE(index->WriteOut(IndexFile::WriteMode::kAll).ok());
@@ -73,7 +73,7 @@ TEST(IndexSlotsTest, DiskFullAtAnyWrite_SyncFailsAndItsRetryStoresEverySlot) {
 
 TEST(SegmentEraseTest, BytesThatReadersHold_SurviveNewRecords) {
   const TempDirectory directory;
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   const auto segment = SegmentFile::Create(*files, directory.path(), {0}, 1 << 20).value();
   const auto fill = [&segment](int64_t at, char value) {
     const std::string bytes(100'000, value);

@@ -14,7 +14,7 @@
 #include "common/base/strings.h"
 #include "common/base/terminal_text.h"
 #include "common/env/log_sinks.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "common/process/flags.h"
 #include "common/process/mapping_faults.h"
 #include "remoting/transport/real_env.h"

@@ -4,7 +4,7 @@
 // Checks that the compiler settings are compatible with OrbitMQ. Every public header includes this one before
 // any other OrbitMQ header. Each failed check also includes a nonexistent file, which stops compilation after
 // one clear error; an error directive alone would be followed by hundreds of others.
-#if __cplusplus <= 201703L
+#if __cplusplus <= 201703L && !(defined(_MSVC_LANG) && _MSVC_LANG > 201703L)
 #error "OrbitMQ needs C++20: compile with -std=c++20 or later"
 #include <OrbitMQ needs C++20>
 #endif

@@ -138,7 +138,7 @@ class [[nodiscard]] Result {
  private:
   void CheckHasValue() const {
     if (!has_value_) [[unlikely]]
-      AbortOnMissingValue(__PRETTY_FUNCTION__, status_);
+      AbortOnMissingValue(ORBITMQ_FUNCTION_NAME, status_);
   }
 
   // T may be const, or overload the address operator.

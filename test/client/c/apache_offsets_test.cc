@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "client/c/apache_offsets.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "remoting/protocol/bodies/groups/offset_bodies.h"
 #include "test/common/temp_directory.h"
 
@@ -32,7 +32,7 @@ class ApacheOffsetsTest : public ::testing::Test {
 
   const TempDirectory directory_;
   const TempDirectory own_;
-  const std::unique_ptr<FileSystem> files_ = NewPosixFileSystem();
+  const std::unique_ptr<FileSystem> files_ = NewRealFileSystem();
   const std::string target_ = own_.path() + "/initial.json";
 };
 

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "client/c/client_settings.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "test/common/temp_directory.h"
 
 namespace orbitmq::client::c {
@@ -29,7 +29,7 @@ TEST(ClientSettings, Tls_VerifiesWithACaOrAnEnforcingMode_UnlessTheFileDecides) 
   settings.tls = true;
   settings.tls_file = directory.path() + "/tls.properties";
   for (const auto& [text, verifies] : files) {
-    ASSERT_TRUE(WriteFileAtomically(*NewPosixFileSystem(), settings.tls_file, text).ok());
+    ASSERT_TRUE(WriteFileAtomically(*NewRealFileSystem(), settings.tls_file, text).ok());
     EXPECT_EQ(settings.Resolve().value().tls.verify_peer, verifies) << text;
   }
 }

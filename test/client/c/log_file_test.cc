@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "client/c/log_file.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "test/common/temp_directory.h"
 
 namespace orbitmq::client::c {
@@ -17,7 +17,7 @@ std::vector<std::string> LinesKept(int file_count) {
   const auto log =
       OpenLogFile({.directory = directory.path(), .file_count = file_count, .file_bytes_max = 1}).value();
   for (const char* line : {"0", "1", "2", "3", "4"}) log(ClientLogLevel::kWarn, line);
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   std::vector<std::string> lines;
   for (const DirEntry& entry : files->List(directory.path()).value()) {
     const std::string text = ReadWholeFile(*files, directory.path() + "/" + entry.name, 100).value();
@@ -36,7 +36,7 @@ TEST(LogFileTest, Open_AfterAnotherLogHasClosed_ContinuesItsFile) {
   const auto running = OpenLogFile({.directory = directory.path()}).value();
   for (const char* line : {"one", "two"})
     OpenLogFile({.directory = directory.path()}).value()(ClientLogLevel::kWarn, line);
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   const auto entries = files->List(directory.path()).value();
   ASSERT_EQ(entries.size(), 2u);
   const std::string text = ReadWholeFile(*files, directory.path() + "/" + entries[1].name, 100).value();

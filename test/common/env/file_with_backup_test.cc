@@ -8,7 +8,7 @@
 #include "common/base/strings.h"
 #include "common/env/file_with_backup.h"
 #include "common/env/log.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "test/common/temp_directory.h"
 
 namespace orbitmq {
@@ -60,7 +60,7 @@ class FileWithBackupTest : public testing::Test {
   }
 
   TempDirectory dir_;
-  std::unique_ptr<FileSystem> files_ = NewPosixFileSystem();
+  std::unique_ptr<FileSystem> files_ = NewRealFileSystem();
   const std::string path_ = dir_ / "table.json";
   const std::string backup_ = path_ + ".bak";
   Lines log_;

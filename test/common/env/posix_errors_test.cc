@@ -17,7 +17,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/strings.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "test/common/syscall_faults.h"
 #include "test/common/temp_directory.h"
 
@@ -36,7 +36,7 @@ struct Observed {
 
 class Workload final {
  public:
-  explicit Workload(Observed& observed) : observed_(observed), files_(NewPosixFileSystem()) {}
+  explicit Workload(Observed& observed) : observed_(observed), files_(NewRealFileSystem()) {}
 
   void Run() {
     RecordStatus(files_->CreateDirectories(dir_ / "a/b"));
@@ -197,7 +197,7 @@ TEST_F(PosixErrors, Workload_CoversEveryWrappedCall) {
 // A store that mistook an I/O error for a missing file would mistake a crash for a clean shutdown.
 TEST_F(PosixErrors, Exists_OnIoError_DoesNotReportAbsence) {
   TempDirectory dir;
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   for (const int error : {EIO, EACCES, EINTR}) {
     const SyscallFaults faults({.at = 1, .error = error});
     EXPECT_TRUE(files->Exists(dir / "absent")) << error;
@@ -215,7 +215,7 @@ TEST(PosixLimit, FileSizeLimit_WritesPrefixAndRejectsRest) {
     ::signal(SIGXFSZ, SIG_IGN);
     const struct rlimit limit = {10000, 10000};
     if (::setrlimit(RLIMIT_FSIZE, &limit) != 0) ::_exit(2);
-    const auto files = NewPosixFileSystem();
+    const auto files = NewRealFileSystem();
     const auto file = files->Open(path, OpenMode::kCreate);
     const std::string half(6000, 'h');
     const std::array<std::string_view, 2> pieces = {half, half};

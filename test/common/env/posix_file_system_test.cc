@@ -17,7 +17,7 @@
 
 #include "common/base/reason.h"
 #include "common/env/exhausted_resource.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "test/common/temp_directory.h"
 
 namespace orbitmq {
@@ -40,7 +40,7 @@ class PosixFiles : public ::testing::Test {
   }
 
   TempDirectory dir_;
-  std::unique_ptr<FileSystem> files_ = NewPosixFileSystem();
+  std::unique_ptr<FileSystem> files_ = NewRealFileSystem();
 };
 
 TEST_F(PosixFiles, WriteAndRead_AtOffsets) {
@@ -80,7 +80,7 @@ TEST_F(PosixFiles, LinksInAnUntrustedDirectory_LeadOnlyToAllowedTargets) {
                                      {"private/secret", "disk/file"}})
     ASSERT_EQ(::symlink((dir_ / target).c_str(), (dir_ / link).c_str()), 0);
   const auto careful =
-      NewPosixFileSystem({.untrusted_directories = {dir_ / "data"}, .allowed_targets = {dir_ / "disk"}});
+      NewRealFileSystem({.untrusted_directories = {dir_ / "data"}, .allowed_targets = {dir_ / "disk"}});
   ASSERT_TRUE(careful->Open(dir_ / "data/log/new", OpenMode::kCreate).ok());
   for (const Status& status :
        {careful->Open(dir_ / "data/file", OpenMode::kCreate).status(),
@@ -258,7 +258,7 @@ TEST_F(PosixFiles, Lock_ExcludesAnotherProcess) {
   const std::string path = dir_ / "lock";
   const pid_t child = ::fork();
   if (child == 0)
-    ::_exit(NewPosixFileSystem()->Lock(path).status().code() == StatusCode::kAlreadyExists ? 0 : 1);
+    ::_exit(NewRealFileSystem()->Lock(path).status().code() == StatusCode::kAlreadyExists ? 0 : 1);
   int status = -1;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
   EXPECT_TRUE(WIFEXITED(status) && WEXITSTATUS(status) == 0);

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "common/process/cpu_quota.h"
 #include "test/common/temp_directory.h"
 
@@ -18,7 +18,7 @@ namespace {
 std::optional<int32_t> QuotaWith(const std::string& memberships,
                                  const std::map<std::string, std::string>& groups) {
   const TempDirectory root;
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   const auto write = [&files](const std::string& path, const std::string& text) {
     EXPECT_TRUE(files->CreateDirectories(path.substr(0, path.rfind('/'))).ok());
     const std::string_view pieces[] = {text, "\n"};

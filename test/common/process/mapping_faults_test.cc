@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "common/process/flags.h"
 #include "common/process/mapping_faults.h"
 #include "test/common/temp_directory.h"
@@ -15,7 +15,7 @@ namespace {
 
 TEST(MappingFaultsDeathTest, UnreadablePage_NamesTheFileAndExits) {
   const TempDirectory directory;
-  const auto files = NewPosixFileSystem();
+  const auto files = NewRealFileSystem();
   const auto file = files->Open(directory / "a segment", OpenMode::kCreate).value();
   ASSERT_TRUE(file->Truncate(1).ok());
   const auto mapping = file->Map(1).value();

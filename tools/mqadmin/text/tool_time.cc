@@ -7,7 +7,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/time_text.h"
-#include "common/env/posix_file_system.h"
+#include "common/env/real_file_system.h"
 #include "common/env/time_zone.h"
 #include "tools/admin/text/durations.h"
 
@@ -55,7 +55,7 @@ Result<int64_t> ParseToolTime(std::string_view text, int64_t now_ms) {
                "2026-01-31#13:45:10:000), or a time with a zone (2026-01-31T13:45:10+02:00)"));
   }
   const bool local = ParseTimeText(iso + "Z", DefaultZone::kUtc).ok();
-  const Status zone = local ? CheckTimeZone(*NewPosixFileSystem()) : Status();
+  const Status zone = local ? CheckTimeZone(*NewRealFileSystem()) : Status();
   return zone.ok() ? ParseTimeText(iso, DefaultZone::kLocal) : zone;
 }
 

@@ -24,10 +24,17 @@
 #endif
 
 // Marks a function of the library.
-#ifdef __cplusplus
-#define ROCKETMQ_C_LINKAGE extern "C" __attribute__((visibility("default")))
+#if !defined(_WIN32)
+#define ROCKETMQ_C_EXPORT __attribute__((visibility("default")))
+#elif defined(ORBITMQ_BUILDING_LIBRARY)
+#define ROCKETMQ_C_EXPORT __declspec(dllexport)
 #else
-#define ROCKETMQ_C_LINKAGE __attribute__((visibility("default")))
+#define ROCKETMQ_C_EXPORT
+#endif
+#ifdef __cplusplus
+#define ROCKETMQ_C_LINKAGE extern "C" ROCKETMQ_C_EXPORT
+#else
+#define ROCKETMQ_C_LINKAGE ROCKETMQ_C_EXPORT
 #endif
 
 // Lets an enum hold any int in C++, as it does in C, so that the library can reject invalid values.

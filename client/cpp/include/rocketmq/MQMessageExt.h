@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#ifndef _WIN32
 #include <sys/socket.h>
+#elif !defined(_WINSOCKAPI_)  // Version 1 of the socket header conflicts with its successor.
+#include <winsock2.h>
+#endif
 
 #include "MQMessage.h"
 

@@ -39,12 +39,24 @@
 #define ROCKETMQCLIENT_API
 #endif
 
-// Marks a class of the library.
+// Marks a class of the library. On Windows, define ROCKETMQ_STATIC to link the static library.
+#if !defined(_WIN32)
 #define ROCKETMQ_CLASS __attribute__((visibility("default")))
+#elif defined(ORBITMQ_BUILDING_LIBRARY)
+#define ROCKETMQ_CLASS __declspec(dllexport)
+#elif defined(ROCKETMQ_STATIC)
+#define ROCKETMQ_CLASS
+#else
+#define ROCKETMQ_CLASS __declspec(dllimport)
+#endif
 
 // Gives a member another symbol than it has in rocketmq-client-cpp, whose classes have other layouts, so that
 // the loader rejects code that was compiled with those. The number must change whenever a layout does.
+#ifdef _MSC_VER
+#define ROCKETMQ_ABI
+#else
 #define ROCKETMQ_ABI __attribute__((abi_tag("orbitmq1")))
+#endif
 
 // Integer types. The 64-bit ones are not the same types as int64_t and uint64_t.
 using int8 = int8_t;

@@ -21,6 +21,7 @@ struct LinkRules {
 // The real file system. It creates files and directories that other users cannot access. Locks are Linux
 // open-file-description locks on the first byte. They conflict with fcntl locks in other processes, such as a
 // Java broker's FileChannel.tryLock, and with a second Lock in this process.
-std::unique_ptr<FileSystem> NewPosixFileSystem(LinkRules rules = {});
+// On Windows, files inherit the access rules of their directory, and `rules` has no effect.
+std::unique_ptr<FileSystem> NewRealFileSystem(LinkRules rules = {});
 
 }  // namespace orbitmq
