@@ -56,11 +56,11 @@ with_cmake() {
   cmake --build tree --target install
 }
 """
-# By Debian source package, in dependency order.
+# By Debian source package, in dependency order. librocketmq.a contains the static libraries of the first six.
 RECIPES = {
     "zlib": "./configure --prefix=/usr; make install",
-    "lz4": "make -C lib install PREFIX=/usr BUILD_STATIC=no",
-    "libzstd": "make -C lib install-pc install-shared install-includes PREFIX=/usr",
+    "lz4": "make -C lib install PREFIX=/usr",
+    "libzstd": "make -C lib install PREFIX=/usr",
     "libdeflate": "make install PREFIX=/usr",
     # Debian's target sets the security level. The loadable providers and engines are not bundled.
     "openssl": """
@@ -68,7 +68,7 @@ RECIPES = {
           no-tests no-legacy no-idea no-mdc2 no-rdrand enable-ec_nistp_64_gcc_128
         make build_libs
         make install_dev""",
-    "libevent": "with_autotools --disable-libevent-regress --disable-samples",
+    "libevent": "with_autotools --enable-static --disable-libevent-regress --disable-samples",
     "gflags": "with_cmake -DBUILD_gflags_nothreads_LIB=OFF -DREGISTER_INSTALL_PREFIX=OFF",
     "fmtlib": "with_cmake -DFMT_DOC=OFF -DFMT_TEST=OFF",
     "spdlog": "with_cmake -DSPDLOG_FMT_EXTERNAL=ON -DSPDLOG_BUILD_EXAMPLE=OFF",
@@ -149,6 +149,7 @@ set(ENV{{PKG_CONFIG_LIBDIR}} "{self.sysroot}/usr/lib/pkgconfig:{self.sysroot}/us
 # Link with the pinned linker, not the host's.
 set(ORBITMQ_HAVE_LLD OFF)
 set(ORBITMQ_HAVE_GOLD OFF)
+set(ORBITMQ_BUNDLE_ZLIB ON)
 """)
 
     def link_host_headers(self):
@@ -164,7 +165,8 @@ set(ORBITMQ_HAVE_GOLD OFF)
         tools = {"CC": "gcc", "CXX": "g++", "AR": "ar", "RANLIB": "ranlib", "NM": "nm"}
         return {
             **{variable: f"{self.triplet}-{tool}" for variable, tool in tools.items()},
-            "CFLAGS": f"-O2 {C_DIALECT} {HARDENING}", "CXXFLAGS": f"-O2 {CXX_DIALECT} {HARDENING}",
+            "CFLAGS": f"-O2 -fPIC {C_DIALECT} {HARDENING}",
+            "CXXFLAGS": f"-O2 {CXX_DIALECT} {HARDENING}",
             "LDFLAGS": "-Wl,-z,relro,-z,now", "CMAKE_POLICY_VERSION_MINIMUM": CMAKE_POLICIES,
             **dict.fromkeys(("DESTDIR", "PKG_CONFIG_SYSROOT_DIR"), str(self.sysroot)),
             "PKG_CONFIG_LIBDIR": f"{self.sysroot}/usr/lib/pkgconfig", "PATH": os.environ["PATH"],

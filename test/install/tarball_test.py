@@ -111,6 +111,14 @@ def static_sdk_links_on_a_newer_glibc(unpacked):
 
 
 @case
+def static_librocketmq_needs_no_other_library(unpacked):
+    include = unpacked.prefix / "include"
+    for output, options in (("program", ()), ("plugin.so", ("-shared", "-fPIC", "-Wl,-z,defs"))):
+        run("g++", *options, f"-I{include}", ROOT / "example/cpp11_api.cpp",
+            unpacked.prefix / "lib/librocketmq.a", "-pthread", "-ldl", "-o", unpacked.work / output)
+
+
+@case
 def image_has_all_libraries(unpacked):
     inside = ("unshare", "--mount", "sh", "-c", 'mount --bind /proc "$0/proc" && exec chroot "$0" "$@"',
               unpacked.work / "image")
