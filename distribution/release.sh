@@ -8,8 +8,8 @@ usage() {
 Usage: distribution/release.sh --key FILE [--tag TAG] [CMAKE_ARGUMENT...]
        distribution/release.sh --tarball-only [--arm64] [CMAKE_ARGUMENT...]
 
-Writes the tarballs, images, SBOMs, sources of LGPL libraries, Debian packages, Helm chart and signed
-checksums to build/dist/release.
+Writes the tarballs, images, SBOMs, sources of LGPL libraries, Debian packages, Windows zip, Helm chart and
+signed checksums to build/dist/release.
 
   --key FILE       the private key to sign with: ECDSA or RSA, in PEM format
   --tag TAG        fail unless TAG is "v" followed by the project's version, which the changelog dates
@@ -139,7 +139,7 @@ rm -rf build/dist/release
 staged=$scratch/release
 helm package distribution/helm/orbitmq --destination "$staged"
 # An incremental build would miss the libraries' updates.
-rm -rf build/package build/tarball-{amd64,arm64}
+rm -rf build/package build/tarball-{amd64,arm64} build/windows
 configure build/package
 build_tarball amd64 --debian-build build/package
 build_tarball arm64
@@ -148,6 +148,7 @@ for architecture in amd64 arm64; do
   distribution/release/image.sh "build/dist/image-$architecture" "$architecture" "$version" \
     "$staged/orbitmq-$version-image-$architecture.tar"
 done
+distribution/release/windows_zip.py build/windows "$staged"
 distribution/release/sources.py "$staged/orbitmq-$version-lgpl-sources.tar" "$staged"/*.cdx.json
 cmake --build build/package --target server tools sdk rocketmq
 cpack --config build/package/CPackConfig.cmake -B "$scratch/debian"

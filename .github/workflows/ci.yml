@@ -48,3 +48,30 @@ jobs:
           path: |
             build/junit
             build/logs
+
+  # No broker runs on Windows, so this only builds the SDK and links applications with it.
+  msvc:
+    runs-on: windows-latest
+    timeout-minutes: 120
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+      - name: Install the libraries
+        run: |
+          vcpkg install --triplet x64-windows libdeflate libevent lz4 openssl pkgconf rapidjson zlib zstd
+          packages=$(cygpath -m "$VCPKG_INSTALLATION_ROOT")/installed/x64-windows
+          echo "CMAKE_PREFIX_PATH=$packages" >>"$GITHUB_ENV"
+          echo "PKG_CONFIG=$packages/tools/pkgconf/pkgconf.exe" >>"$GITHUB_ENV"
+      - name: Build and install the SDK
+        run: |
+          cmake -B build/sdk -DORBITMQ_SDK_ONLY=ON
+          cmake --build build/sdk --config Release --parallel --target sdk rocketmq
+          for component in client dev rocketmq; do
+            cmake --install build/sdk --config Release --prefix build/prefix --component "$component"
+          done
+      - name: Link applications
+        run: |
+          cmake -S test/platforms/programs -B build/programs "-DSDK_PREFIX=$(cygpath -m "$PWD")/build/prefix"
+          cmake --build build/programs --config Release --parallel

@@ -57,6 +57,8 @@ STAND_INS = {
         tar -czf "$2/orbitmq-1.2.3-linux-${1##*-}.tar.gz" cmake
         echo "$2/orbitmq-1.2.3-linux-${1##*-}.tar.gz" """,
     "distribution/release/smoke_test.sh": "#!/bin/sh\n",
+    "distribution/release/windows_zip.py":
+        '#!/bin/sh\necho zip >"$2/orbitmq-1.2.3-c-api-windows-amd64.zip"\n',
     "distribution/release/toolchain.py": f"#!/usr/bin/env python3\nDEBIAN_CODENAME = '{DEBIAN_CODENAME}'\n",
     "distribution/helm/orbitmq/Chart.yaml": "version: 1.2.3\nappVersion: 1.2.3\n",
     "CMakeLists.txt": "project(OrbitMQ VERSION 1.2.3 LANGUAGES CXX)\n",

@@ -22,6 +22,7 @@ from harness.certificates import make_certificates  # noqa: E402
 from harness.runner import Report  # noqa: E402
 from harness.sandbox import Sandbox  # noqa: E402
 from toolchains import ZigToolchain, cmake_build, run  # noqa: E402
+from windows import wine_cases  # noqa: E402
 
 TIMEOUT = 120
 SCENARIOS = ("round_trip", "tls", "offset_file", "fork", "thread_exit")
@@ -45,11 +46,24 @@ PLATFORMS = {
     "glibc228": Platform(target=f"{os.uname().machine}-linux-gnu.2.28"),
     "musl": Platform(target=f"{os.uname().machine}-linux-musl", linkages=("static",), thread_exit=True),
     "macos": Platform(target="aarch64-macos.13.3", linkages=()),
+    "windows": Platform(target=wine_cases.release.TARGET),
 }
 
 
 def build(platform, directory, jobs):
     """Creates the installation `prefix` and the applications in `programs`."""
+    prefix = directory / "prefix"
+    if "windows" in platform.target:
+        settings = wine_cases.release.build(directory, jobs)
+    else:
+        settings = build_sdk(platform, directory, jobs)
+    cmake_build(ROOT / "test/platforms/programs", directory / "programs", [
+        *settings, f"SDK_PREFIX={prefix}", f"SDK_TREE={directory / 'sdk' if platform.unit_tests else ''}"],
+        jobs)
+
+
+def build_sdk(platform, directory, jobs):
+    """Returns the CMake settings that select the toolchain."""
     settings = list(platform.settings) or ZigToolchain(directory.parent, platform.target, jobs).provide()
     prefix = directory / "prefix"
     # A missing function must fail the link instead of the application. Apple's linker does that by default.
@@ -60,9 +74,7 @@ def build(platform, directory, jobs):
     shutil.rmtree(prefix, ignore_errors=True)
     for component in ("sdk", "rocketmq"):
         run("cmake", "--install", directory / "sdk", "--component", component)
-    cmake_build(ROOT / "test/platforms/programs", directory / "programs", [
-        *settings, f"SDK_PREFIX={prefix}", f"SDK_TREE={directory / 'sdk' if platform.unit_tests else ''}"],
-        jobs)
+    return settings
 
 
 def imports(directory):
@@ -153,7 +165,10 @@ def main():
             continue
         for check in LIBRARY_CHECKS.get(name, ()):
             report.case(f"{name}: {check.__name__}", check, directory)
-        if PLATFORMS[name].linkages:
+        if name == "windows":
+            with report.guard(f"{name}: Wine"):
+                wine_cases.run_all(report, directory, arguments.servers.resolve())
+        elif PLATFORMS[name].linkages:
             with report.guard(f"{name}: servers"):
                 run_applications(report, name, directory / "programs", arguments.servers.resolve())
     return report.finish()

@@ -20,16 +20,18 @@ PLAIN_LIBRARIES = {
     "libdeflate": ("deflate", ["lib/**/*.c"], ["libdeflate.h"]),
 }
 # Unless fdopen is a macro, zlib 1.2 defines it away on macOS.
-PLAIN_FLAGS = ["-O0", "-fPIC", "-w", "-Dfdopen=fdopen", "-DZSTD_NO_INLINE", "-DZSTD_DISABLE_ASM"]
+PLAIN_FLAGS = ["-fPIC", "-w", "-Dfdopen=fdopen", "-DZSTD_DISABLE_ASM"]
 LIBEVENT_SETTINGS = ["EVENT__LIBRARY_TYPE=STATIC", "CMAKE_POSITION_INDEPENDENT_CODE=ON", *(
     f"EVENT__DISABLE_{part}=ON" for part in ("OPENSSL", "BENCHMARK", "TESTS", "REGRESS", "SAMPLES"))]
 # Omitting what the SDK does not use shortens the build.
-OPENSSL_OMISSIONS = """shared module tests asm async engine legacy dso cmp cms ct ts ocsp srp srtp
+OPENSSL_OMISSIONS = """shared module tests async engine legacy dso cmp cms ct ts ocsp srp srtp
     comp dtls dsa ec2m aria bf blake2 camellia cast des idea md4 mdc2 rc2 rc4 rmd160 seed sm2 sm3 sm4
     whirlpool""".split()
+# Every user may create most directories on Windows, so OpenSSL must not read a configuration from the prefix.
+OPENSSL_ON_WINDOWS = ["mingw64", "no-autoload-config", "--openssldir=C:/Windows/System32/OpenSSL"]
 RECIPES = {**PLAIN_LIBRARIES, "libevent": LIBEVENT_SETTINGS, "openssl": OPENSSL_OMISSIONS}
 HOST_HEADERS = "event2 openssl zlib.h zconf.h lz4.h lz4frame.h zstd.h zstd_errors.h libdeflate.h".split()
-HOST_LIBRARIES = "event event_pthreads ssl crypto z lz4 zstd deflate".split()
+HOST_LIBRARIES = "event ssl crypto z lz4 zstd deflate".split()
 
 
 def run(*command, **options):
@@ -43,7 +45,7 @@ def run(*command, **options):
 
 
 def cmake_build(source, tree, settings, jobs, targets=("all",)):
-    """Configures and builds a project without optimization."""
+    """Configures and builds a project, without optimization unless a setting selects another build type."""
     run("cmake", "-S", source, "-B", tree, "-GNinja", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0",
         "-DCMAKE_CXX_FLAGS_DEBUG=-O0", "-DCMAKE_INSTALL_LIBDIR=lib", *("-D" + item for item in settings))
     run("ninja", "-C", tree, f"-j{jobs}", "-k0", *targets)
@@ -68,7 +70,9 @@ class ZigToolchain:
 
     def __init__(self, work, target, jobs):
         self._work, self._target, self._jobs = work, target, jobs
-        self._macos = "macos" in target
+        self._macos, self._windows = "macos" in target, "windows" in target
+        # The libraries for Windows go into a release.
+        self._optimization = ["-O2", "-DNDEBUG"] if self._windows else ["-O0", "-DZSTD_NO_INLINE"]
         self._prefix = work / "toolchains" / target
         self._file = self._prefix / "toolchain.cmake"
 
@@ -82,7 +86,7 @@ class ZigToolchain:
         self._copy_host_headers(["rapidjson"])
         write_if_changed(self._prefix / "lib/cmake/RapidJSON/RapidJSONConfig.cmake",
                          f'set(RAPIDJSON_INCLUDE_DIRS "{self._prefix}/include")\n')
-        if "-gnu" in self._target:
+        if "-linux-gnu" in self._target:
             self._use_host_libraries()
         else:
             for package, recipe in RECIPES.items():
@@ -100,9 +104,12 @@ export ZIG_GLOBAL_CACHE_DIR="{self._work}/zig-cache" ZIG_LOCAL_CACHE_DIR="{self.
 exec "{self._work}/zig/ziglang/zig" {tool} {arguments} "$@"
 """)
             (self._prefix / "bin" / tool).chmod(0o755)
+        system, version = ("Darwin", "22.4") if self._macos else ("Linux", "4.18")
+        if self._windows:
+            system, version = "Windows", "10.0"
         write_if_changed(self._file, f"""
-set(CMAKE_SYSTEM_NAME {"Darwin" if self._macos else "Linux"})
-set(CMAKE_SYSTEM_VERSION {"22.4" if self._macos else "4.18"})
+set(CMAKE_SYSTEM_NAME {system})
+set(CMAKE_SYSTEM_VERSION {version})
 set(CMAKE_SYSTEM_PROCESSOR {self._target.split("-")[0]})
 set(CMAKE_C_COMPILER "{self._prefix}/bin/cc")
 set(CMAKE_CXX_COMPILER "{self._prefix}/bin/c++")
@@ -144,26 +151,36 @@ set(ENV{{PKG_CONFIG_LIBDIR}} "{self._prefix}/lib/pkgconfig")
     def _build(self, package):
         source = self._prefix / "source"
         DebianMirror(self._work / "apt").download_source(package, source)
-        archive, = (path for path in source.glob("*.orig.tar.*") if path.suffix != ".asc")
-        run("tar", "-xf", archive, "--strip-components=1", cwd=source)
+        description, = source.glob("*.dsc")
+        run("dpkg-source", "--extract", description, source / "tree")
+        records = self._prefix / "sources"
+        records.mkdir(exist_ok=True)
+        shutil.copy(description, records / f"{package}.dsc")
+        source /= "tree"
+        shutil.copy(source / "debian/copyright", records / f"{package}.copyright")
         tools = {name.upper(): str(self._prefix / "bin" / name) for name in ("cc", "ar", "ranlib")}
         if package in PLAIN_LIBRARIES:
             library, patterns, headers = PLAIN_LIBRARIES[package]
             files = [path for pattern in patterns for path in sorted(source.glob(pattern))]
             for path in files:
-                run(tools["CC"], "-c", *PLAIN_FLAGS, f"-I{source}", path, "-o", f"{path}.o")
+                run(tools["CC"], "-c", *self._optimization, *PLAIN_FLAGS, f"-I{source}", path,
+                    "-o", f"{path}.o")
             archive = self._prefix / f"lib/lib{library}.a"
             archive.unlink(missing_ok=True)
             run(tools["AR"], "qcs", archive, *(f"{path}.o" for path in files))
             run("cp", *headers, self._prefix / "include", cwd=source)
             self._write_pkg_config(library)
         elif package == "openssl":
-            run("perl", "Configure", "darwin64-arm64" if self._macos else "linux-generic64", "--libdir=lib",
+            unix = ["darwin64-arm64" if self._macos else "linux-generic64", "no-asm"]
+            # Zig does not have the headers of Apple's CommonCrypto.
+            flags = shlex.join([*self._optimization, "-DOPENSSL_NO_APPLE_CRYPTO_RANDOM"])
+            run("perl", "Configure", *(OPENSSL_ON_WINDOWS if self._windows else unix), "--libdir=lib",
                 f"--prefix={self._prefix}", *("no-" + part for part in OPENSSL_OMISSIONS), cwd=source,
-                # Zig does not have the headers of Apple's CommonCrypto.
-                env={**os.environ, **tools, "CFLAGS": "-O0 -DOPENSSL_NO_APPLE_CRYPTO_RANDOM"})
+                env={**os.environ, **tools, "CFLAGS": flags})
             run("make", f"-j{self._jobs}", "install_dev", cwd=source)
         else:
-            settings = [f"CMAKE_TOOLCHAIN_FILE={self._file}", f"CMAKE_INSTALL_PREFIX={self._prefix}"]
+            settings = [f"CMAKE_TOOLCHAIN_FILE={self._file}", f"CMAKE_INSTALL_PREFIX={self._prefix}",
+                        "CMAKE_POLICY_VERSION_MINIMUM=3.5",
+                        f"CMAKE_BUILD_TYPE={'Release' if self._windows else 'Debug'}"]
             cmake_build(source, source / "tree", settings + LIBEVENT_SETTINGS, self._jobs, ["install"])
-        shutil.rmtree(source)
+        shutil.rmtree(source.parent)

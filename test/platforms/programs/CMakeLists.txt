@@ -13,17 +13,23 @@ target_link_libraries(application_static PRIVATE OrbitMQ::client_static)
 
 set(rocketmq_DIR "${SDK_PREFIX}/lib/cmake/rocketmq")
 find_package(rocketmq CONFIG REQUIRED COMPONENTS static)
-add_executable(rocketmq_shared "${root}/example/c_api.c")
-target_link_libraries(rocketmq_shared PRIVATE OrbitMQ::rocketmq Threads::Threads)
+if(NOT WIN32)  # There, another compiler builds it with the release's zip.
+  add_executable(rocketmq_shared "${root}/example/c_api.c")
+  target_link_libraries(rocketmq_shared PRIVATE OrbitMQ::rocketmq Threads::Threads)
+endif()
 add_executable(cpp11_shared "${root}/example/cpp11_api.cpp")
 target_link_libraries(cpp11_shared PRIVATE OrbitMQ::rocketmq Threads::Threads)
 add_executable(cpp11_static "${root}/example/cpp11_api.cpp")
 target_link_libraries(cpp11_static PRIVATE OrbitMQ::rocketmq_static)
 set_target_properties(cpp11_shared cpp11_static PROPERTIES CXX_STANDARD 11)
 
+set(googletest /usr/src/googletest/googletest)  # The system's library is built with libstdc++.
+if(WIN32)
+  add_subdirectory(../windows windows)
+endif()
+
 # The unit tests of the code that has a portable variant, linked with the modules in the build tree SDK_TREE.
 if(SDK_TREE)
-  set(googletest /usr/src/googletest/googletest)  # The system's library is built with libstdc++.
   add_executable(unit_tests
     "${googletest}/src/gtest-all.cc"
     "${googletest}/src/gtest_main.cc"

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Uses the parts of the SDK that depend on the platform. Exits with status 0 if the scenario succeeds.
 //   application NAMESRV SCENARIO
+#include <unistd.h>
+
+#ifndef _WIN32
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/wait.h>
-#include <unistd.h>
+#endif
 
 #include <atomic>
 #include <condition_variable>
@@ -116,6 +119,8 @@ void OffsetFile(ClientOptions client) {
   }
 }
 
+#ifndef _WIN32
+
 void RequireCloseOnExec() {
   for (int fd = STDERR_FILENO + 1; fd < 256; ++fd)
     Require(fcntl(fd, F_GETFD) != 0, "close-on-exec descriptors");
@@ -164,16 +169,20 @@ void ThreadExit(ClientOptions client) {
   inbox.Expect({"first", "second"});
 }
 
+#endif
+
 }  // namespace
 }  // namespace orbitmq
 
 int main(int argc, char** argv) {
   const std::map<std::string, void (*)(orbitmq::ClientOptions)> scenarios = {
+#ifndef _WIN32
+      {"fork", orbitmq::Fork},
+      {"thread_exit", orbitmq::ThreadExit},
+#endif
       {"round_trip", orbitmq::RoundTrip},
       {"tls", orbitmq::Tls},
-      {"offset_file", orbitmq::OffsetFile},
-      {"fork", orbitmq::Fork},
-      {"thread_exit", orbitmq::ThreadExit}};
+      {"offset_file", orbitmq::OffsetFile}};
   orbitmq::Require(argc == 3 && scenarios.contains(argv[2]), "the arguments NAMESRV SCENARIO");
   orbitmq::ClientOptions client;
   client.namesrv_addr = argv[1];
