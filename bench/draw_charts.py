@@ -30,8 +30,6 @@ COLOURS = {"OrbitMQ": "#1f6feb", "OrbitMQ, no sync": "#79b8ff", "Apache": "#8c95
 CURVE_COLOURS = {"OrbitMQ": COLOURS["OrbitMQ"], "Kafka": "#57606a", "Apache RocketMQ": "#d97706"}
 # File name -> the rows that it shows, by the beginning of their first cell.
 CHARTS = {
-    "summary.svg": ["Send, async flush (", "Send, sync flush (", "Pull (", "Send p99 at 20,000",
-                    "Memory under load"],
     "throughput.svg": ["Send, async flush (", "Send, sync flush (", "Transactions (", "Pull (",
                        "Pop, one ack per message (", "Pop, one ack per batch ("],
     "kafka.svg": ["Sending 100 B (", "Sending 1 KiB (", "Sending 8 KiB (", "Sending 1 KiB, blocking (",

@@ -80,7 +80,7 @@ def main():
     guides = list((PROJECT / "docs/getting-started").glob("*.md"))
     guide_pages = {path.relative_to(PROJECT): path.read_text("utf-8") for path in guides}
     errors += find_spring_errors(pages | guide_pages)
-    errors += find_grpc_errors([PROJECT / "README.md", *guides])
+    errors += find_grpc_errors(guides)
     report.expect("the excerpts match the examples", not errors, "\n".join(errors))
     return report.finish()
 

@@ -19,8 +19,8 @@ NAMES = ("README.md", "README.zh-CN.md")
 CODE_BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.M | re.S)
 NUMBER = re.compile(r"[0-9]+(?:[.,][0-9]+)*(?: (?:[KMG]iB|[mµ]s))?")
 # Changes to the English page alone, which the comparison must find.
-MISTAKES = [("-t demo", "-t other"), ("1 KiB", "1 MiB"), ("72 hours", "48 hours"),
-            ("`dedup.window`", "`dedup.time`"), ("(LICENSE)", "(NOTICE)")]
+MISTAKES = [("-t demo", "-t other"), ("1 KiB", "1 MiB"), ("x86-64", "x86-32"),
+            ("`hello.cc`", "`main.cc`"), ("(LICENSE)", "(NOTICE)")]
 
 
 def facts_of(page):
