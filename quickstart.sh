@@ -49,7 +49,7 @@ client_pid=
 
 # build_programs TARGET...: builds the server and the other programs that this run uses.
 build_programs() {
-  [ -e "$build/bin/mqbroker" ] || echo "The first build takes about 6 minutes on two cores."
+  [ -e "$build/bin/mqbroker" ] || echo "The first build takes several minutes."
   if [ ! -e "$build/build.ninja" ] && ! orbitmq_with_progress Configuring "$log" cmake --preset release; then
     tail -n 30 "$log" >&2
     fail "cannot configure; see $log"
