@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Profiles the broker or the OrbitMQ SDK under load with perf, and renders a CPU flame graph as SVG.
 
-    bench/flame_graph.py --build build/release --load send --out docs/profiles/send.svg
+    bench/flame_graph.py --build build/release --load send --out build/send.svg
     bench/flame_graph.py --folded stacks.txt --title "any stacks" --out picture.svg
 
 Broker workloads: send (async flush, 8 x 64 in flight, 1 KiB), sync (the same with sync flush), pull (batches
