@@ -88,6 +88,24 @@ def document_size(tree):
             yield path, 1, f"{size} bytes, at most {limit}; shorten or split the page"
 
 
+@rule
+def decision_records(tree):
+    """A design decision has no measurements section and at most two rejected alternatives."""
+    for path in pages(tree):
+        if not path.startswith(DECISIONS):
+            continue
+        heading, alternatives = "", 0
+        for number, line in enumerate(without_code_blocks(tree.files[path]).split("\n"), 1):
+            if line.startswith("#"):
+                heading = line.lstrip("# ")
+                if heading == "Measurements":
+                    yield path, number, "state the reason, and leave measurements to the commit message"
+            elif heading == "Rejected alternatives" and line.startswith("- "):
+                alternatives += 1
+                if alternatives == 3:
+                    yield path, number, "keep at most two alternatives that a reader would propose today"
+
+
 # Only expressions that have no legitimate use here. docs/glossary.md "Words to avoid" has the longer list.
 STANDARD_TERMS = {
     r"anew": "again",

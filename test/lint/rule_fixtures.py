@@ -157,6 +157,10 @@ VIOLATIONS = {
          "docs/README.md": "[x](x/README.md)\n"},
     ],
     "document-size": [{"README.md": "x" * 9001}, {"docs/A.md": "x" * 17000}],
+    "decision-records": [
+        {"docs/internals/decisions/0001-a.md": "## Measurements\n"},
+        {"docs/internals/decisions/0001-a.md": "## Rejected alternatives\n\n- A\n- B\n- C\n"},
+    ],
     "house-words": [_source("// Start anew."), _source("int kJobsAtOnce;"), _source("bool under_way_;"),
                     _source("// Stop at\n// once."), _source("class HAFigures;"), _source("int kDuty2;"),
                     {"broker/master_duty.h": H}, {"docs/A.md": "The slave heals its log.\n"}],
