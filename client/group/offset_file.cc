@@ -57,11 +57,9 @@ Result<std::shared_ptr<OffsetFile>> OffsetFile::OpenDefault(ClientRuntime& runti
   const auto directory = MakeOffsetDirectory(files, {client, group, ExecutableName()});
   if (directory.status().code() == StatusCode::kInvalidArgument) return directory.status();
   if (!directory.ok()) {
-    log.Error(
-        "cannot store offsets in the home directory, so a restart will skip the messages sent in the "
-        "meantime; set offset_file or HOME",
-        {{"group", group}, {"reason", directory.status().ToString()}});
-    return std::shared_ptr<OffsetFile>();
+    return directory.status().Annotate(
+        StrCat("cannot store offsets in the home directory; set offset_file, or set it to ", kOffsetsInMemory,
+               " if a restart may skip messages"));
   }
   const auto lock = LockOffsetDirectory(files, *directory);
   auto file = lock.ok() ? LoadUnused(runtime, log, *directory) : lock.status();

@@ -45,8 +45,8 @@ class OffsetFile final : public std::enable_shared_from_this<OffsetFile> {
   // Locks and reads the file, or creates it. Fails if it is not writable.
   static Result<std::shared_ptr<OffsetFile>> Open(ClientRuntime& runtime, const ClientOptions& client,
                                                   const std::string& path);
-  // Opens an unused file in the directory of MakeOffsetDirectory, or a new one. Logs an error and returns
-  // null if that directory cannot be created.
+  // Opens an unused file in the directory of MakeOffsetDirectory, or a new one. Fails if that directory
+  // cannot be created.
   static Result<std::shared_ptr<OffsetFile>> OpenDefault(ClientRuntime& runtime, const ClientOptions& client,
                                                          const std::string& group);
   OffsetFile(ClientRuntime& runtime, std::string path);

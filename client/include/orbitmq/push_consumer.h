@@ -44,8 +44,8 @@ struct PushConsumerOptions {
   //
   // If empty, the file is under `~/.rocketmq_offsets/orbitmq`, in a directory for this group, program name,
   // ClientOptions::instance_name and cluster. Consumers that agree in all of these get a file each, and after
-  // a restart may repeat messages. If the directory cannot be created, the consumer logs an error and keeps
-  // its offsets in memory.
+  // a restart may repeat messages. If the directory cannot be created, as in a read-only container,
+  // Start() fails.
   //
   // The file uses the format of Java's `offsets.json` and is replaced every
   // ClientOptions::offset_persist_interval and at shutdown. The consumer creates the directory, and companion

@@ -138,11 +138,10 @@ TEST_F(OffsetDirectoryTest, ImportedOffsets_ApplyToEachNewInstance) {
   EXPECT_EQ(Open().value()->offsets(), running->offsets());
 }
 
-TEST_F(OffsetDirectoryTest, UnusableHome_KeepsOffsetsInMemoryAndLogsAnError) {
+TEST_F(OffsetDirectoryTest, UnusableHome_FailsTheStart) {
   Write(home_.path() + "/file", {});
   setenv("HOME", (home_.path() + "/file").c_str(), 1);
-  EXPECT_EQ(Open().value(), nullptr);
-  EXPECT_TRUE(Logged("cannot store offsets in the home directory"));
+  EXPECT_TRUE(Open().status().text().starts_with("cannot store offsets in the home directory"));
 }
 
 TEST_F(OffsetDirectoryTest, StoredOffsetsThatCannotBeWritten_FailTheStart) {
