@@ -68,8 +68,8 @@ void AddReplicationOptions(BrokerRows& rows) {
            "Maximum amount of log data in one replication frame, in bytes. A larger record of up to 262144 "
            "bytes is sent in a frame of its own."),
        IntOption<&B::ha_max_gap_not_in_sync>("haMaxGapNotInSync", {1}, Reload::kNo,
-                                             "Maximum lag of an in-sync slave, in bytes. A SYNC_MASTER does "
-                                             "not wait for a slave that is further behind."),
+                                             "Maximum lag of an in-sync slave, in bytes. A slave that is "
+                                             "further behind does not count towards minInSyncReplicas."),
        BoolOption<&B::ha_flow_control_enable>(
            "haFlowControlEnable", Reload::kNo,
            "Whether to limit replication traffic to maxHaTransferByteInSecond."),

@@ -26,8 +26,8 @@ namespace orbitmq {
 namespace {
 
 // The number of pieces per vectored write. IOV_MAX (1024) allows more, but larger calls are slower: when ext4
-// writes to a sparse file, larger calls make it use larger folios. A piece of 1 KiB takes 0.69 us in calls of
-// 64 pieces and 1.0 us in calls of 128 (decision 0019).
+// writes to a sparse file, larger calls make it use larger folios. Decision 0019 explains
+// the write path.
 constexpr size_t kPiecesPerCall = 64;
 // Files hold messages, audit events and passwords, so other users get no access whatever the umask.
 constexpr mode_t kFileMode = 0640;

@@ -118,10 +118,11 @@ Result<std::vector<std::string>> StoreRepair::Plan(StoreDirectory& store, Rebuil
     }
     plan.push_back(StrCat("skip the corrupt range: ", range, "; later records are kept"));
     if (corruption.end_is_unconfirmed) {
-      StrAppend(plan.back(),
-                ". No queue entry confirms where it ends: if Apache's broker or OrbitMQ 0.1.0 wrote it, a "
-                "producer may have forged the next records; check them with mqstore dump --from-offset ",
-                corruption.end.value);
+      StrAppend(
+          plan.back(),
+          ". No queue entry confirms where it ends: if Apache's broker or OrbitMQ before 0.2.0 wrote it, a "
+          "producer may have forged the next records; check them with mqstore dump --from-offset ",
+          corruption.end.value);
     }
   }
   rebuild_ = rebuild == Rebuild::kAlways || !verify_result_.log_corruption.empty();

@@ -83,7 +83,7 @@ struct GroupProgress {
 // The version of a broker. A feature that needs a format level is available once `format_level` has reached
 // it. All three levels are 1 for Apache's brokers.
 struct BrokerVersion {
-  std::string release{};         // The version of OrbitMQ, such as "0.1.0". Empty for Apache's brokers.
+  std::string release{};         // The version of OrbitMQ, such as "0.3.0". Empty for Apache's brokers.
   int32_t format_level = 1;      // The active format level, which never decreases.
   int32_t format_level_min = 1;  // The lowest level that the release supports.
   int32_t format_level_max = 1;  // The highest level that the release supports.

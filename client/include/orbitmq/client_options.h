@@ -149,8 +149,8 @@ struct ClientOptions {
   std::shared_ptr<CredentialsProvider> credentials_provider{};
 
   // Whether route queries are signed, as Apache's clients do. Only a proxy or a hosted service needs that.
-  // Anyone who sees the signature can use it for another request of the same user, so turn it off for a user
-  // who may delete.
+  // Without TLS, anyone who sees the signature can use it for another request of the same user, so turn it
+  // off there for a user who may delete.
   bool sign_route_queries = true;
 
   // Whether signed requests may go to another machine without TLS. If false, they fail with

@@ -169,7 +169,7 @@ void ExamineRequiredReplicas(const BrokerSnapshot& master, size_t brokers, Findi
   } else if (wanted > registered) {
     findings.push_back({Severity::kError, LocationOf(master),
                         StrCat("inSyncReplicas is ", wanted, ", but only ", registered,
-                               " brokers are registered: no send returns SEND_OK"),
+                               " brokers are registered: no send succeeds"),
                         "start more slaves, or lower inSyncReplicas"});
   } else if (minimum > registered) {
     findings.push_back({Severity::kError, LocationOf(master),

@@ -3,7 +3,7 @@
 
 #include "CCommon.h"
 
-// Durability of a successful send. The master has stored the message in every case.
+// Durability of a successful send. The master has the message. OrbitMQ's brokers return only E_SEND_OK.
 typedef enum E_CSendStatus_ ROCKETMQ_INT_ENUM {
   E_SEND_OK = 0,                   // The message is stored with the configured durability.
   E_SEND_FLUSH_DISK_TIMEOUT = 1,   // The synchronous flush timed out.

@@ -55,7 +55,7 @@ class ROCKETMQ_CLASS MQMessage {
   ROCKETMQ_ABI int getDelayTimeLevel() const;
   ROCKETMQ_ABI void setDelayTimeLevel(int level) { setProperty("DELAY", std::to_string(level)); }
 
-  // If false, the broker may respond before a synchronous flush or replication completes.
+  // If false, Apache's brokers, and those with sendWithoutWaitEnable, respond before the message is durable.
   ROCKETMQ_ABI bool isWaitStoreMsgOK() const { return getProperty("WAIT") != "false"; }
   ROCKETMQ_ABI void setWaitStoreMsgOK(bool wait) { setProperty("WAIT", wait ? "true" : "false"); }
 

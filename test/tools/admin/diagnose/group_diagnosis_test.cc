@@ -300,9 +300,6 @@ const Cause kCauses[] = {
      kUnassigned, "unassigned queue: T queue 0 of b", "wait for the next rebalance"},
     {"FIFO topic with a concurrent listener", [](auto& g) { g.fifo_topic = "T"; g.concurrent_member = "a"; },
      kUnordered, "T is a FIFO topic, but a processes", "if order matters, use an ordered consumer"},
-    {"FIFO topic in an ordinary gRPC group",
-     [](auto& g) { g.fifo_topic = "T"; g.concurrent_member = "a"; g.concurrent_member_uses_grpc = true; },
-     kUnordered, "not in order", "if order matters, run mqadmin updateSubGroup -g GROUP -o true"},
 
     // Groups that fail.
     {"most messages fail", [](auto& g) { g.failed_tps = 2; g.ok_tps = 1; },

@@ -235,10 +235,8 @@ std::optional<GroupDiagnosis> DiagnoseSideEffects(const GroupSnapshot& snapshot)
         GroupState::kUnordered,
         StrCat("not in order: ", snapshot.fifo_topic, " is a FIFO topic, but ", snapshot.concurrent_member,
                " processes the messages of one key concurrently"),
-        snapshot.concurrent_member_uses_grpc
-            ? "if order matters, run mqadmin updateSubGroup -g GROUP -o true, and restart the members"
-            : "if order matters, use an ordered consumer (Java: MessageListenerOrderly; C++: the option "
-              "ordered, or fifo for a simple consumer)"};
+        "if order matters, use an ordered consumer (Java: MessageListenerOrderly; C++: the option "
+        "ordered, or fifo for a simple consumer)"};
   }
   if (snapshot.timer_problem.empty()) return std::nullopt;
   // Timer messages are not part of the lag, but the application is still waiting for them.
@@ -458,8 +456,8 @@ GroupDiagnosis DiagnoseGroup(const GroupSnapshot& snapshot) {
               snapshot.deleted_unread == 1 ? " was" : " were", " deleted unread since the brokers started");
     if (diagnosis.remedy.empty()) {
       diagnosis.remedy = snapshot.lite ? "increase the parent's lite.topic.expiration, or the retention"
-                                       : "increase the retention (fileReservedTime, reserve.time or "
-                                         "tieredStoreFileReservedTime), or add disk space";
+                                       : "add disk space, or increase the retention if one is set "
+                                         "(fileReservedTime, reserve.time or tieredStoreFileReservedTime)";
     }
   }
   if (!snapshot.filter_warning.empty()) {

@@ -62,9 +62,8 @@ struct GroupSnapshot {
   std::string pulling_member{};
   std::string ordered_member{};
   std::string unordered_member{};
-  // One that hands the messages of a queue to its listener concurrently, and whether it uses gRPC.
+  // One that hands the messages of a queue to its listener concurrently.
   std::string concurrent_member{};
-  bool concurrent_member_uses_grpc = false;
   std::string fifo_topic{};            // One of its topics whose messages are meant to be consumed in order.
   std::set<std::string> strategies{};  // The names of their allocation strategies.
   double ok_tps = 0;                   // The sum over the listeners of all members.

@@ -90,8 +90,8 @@ std::string StrategyOf(const proto::ConsumerRunningInfo& info) {
 void RecordConcurrency(const std::string& client, const proto::ConsumerRunningInfo& info,
                        GroupSnapshot& snapshot) {
   if (!EqualsIgnoreCase(Property(info, "PROP_CONSUMEORDERLY"), "false")) return;
-  snapshot.concurrent_member = Printable(client);
-  snapshot.concurrent_member_uses_grpc = Property(info, "protocol") == "gRPC";
+  // The broker gives a gRPC client the messages of one message group one at a time.
+  if (Property(info, "protocol") != "gRPC") snapshot.concurrent_member = Printable(client);
 }
 
 void RecordMemberKind(const std::string& client, const proto::ConsumerRunningInfo& info,
