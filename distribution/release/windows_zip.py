@@ -10,11 +10,12 @@ import shutil
 import sys
 import zipfile
 
-SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path[1:1] = [str(SOURCE / "test"), str(SOURCE / "test/platforms")]
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "test"))
+sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[2] / "test/platforms"))
 
 from toolchains import ZigToolchain, cmake_build, run
 
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
 TARGET = "x86_64-windows-gnu"
 # The runtimes that Zig links into the DLL, by their directories in its library.
 RUNTIME_LICENCES = {"libcxx": "libcxx/LICENSE.TXT", "libcxxabi": "libcxxabi/LICENSE.TXT",

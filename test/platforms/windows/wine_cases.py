@@ -14,8 +14,7 @@ import tempfile
 import time
 import zipfile
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.append(str(ROOT / "distribution/release"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "distribution/release"))
 
 import windows_zip as release
 from harness import wire
@@ -145,8 +144,8 @@ def zip_serves_another_compiler(wine, directory, namesrv):
     with zipfile.ZipFile(archive) as opened:
         opened.extractall(wine.sandbox.workdir)
     unpacked = pathlib.Path(wine.sandbox.workdir, archive.stem)
-    run(MINGW.format("gcc"), "-Iinclude", ROOT / "example/c_api.c", "lib/rocketmq.lib", "-static", "-pthread",
-        "-o", "bin/c_api.exe", cwd=unpacked)
+    run(MINGW.format("gcc"), "-Iinclude", release.SOURCE / "example/c_api.c", "lib/rocketmq.lib", "-static",
+        "-pthread", "-o", "bin/c_api.exe", cwd=unpacked)
     assert "received: " in wine.run(unpacked / "bin/c_api", namesrv)
 
 
