@@ -5,6 +5,7 @@
 
 #include "client/runtime/blocking_wait.h"
 #include "client/runtime/instance_settings.h"
+#include "common/base/md5.h"
 #include "common/base/mutex.h"
 #include "common/base/strings.h"
 #include "common/env/platform.h"
@@ -22,7 +23,15 @@ std::string PathSafe(std::string_view name) {
   return PercentEncode(name, [](char c) { return c > ' ' && c < 0x7F && c != '/' && c != '%' && c != '@'; });
 }
 
-std::string FileNameFor(std::string_view name) { return PercentEncode(name, IsDistinctInFileNames); }
+std::string FileNameFor(std::string_view name) {
+  constexpr size_t kFileNameBytesMax = 255;
+  std::string encoded = PercentEncode(name, IsDistinctInFileNames);
+  if (encoded == name || encoded.size() <= kFileNameBytesMax) return encoded;
+  const auto digest = Md5(name);
+  encoded.resize(kFileNameBytesMax - 2 * digest.size());
+  AppendHex(encoded, {reinterpret_cast<const char*>(digest.data()), digest.size()});
+  return encoded;
+}
 
 // librocketmq passes its instance name as the unit name.
 std::string InstanceOf(const ClientOptions& client) {

@@ -32,6 +32,10 @@ Result<WallTime> ModificationTimeOf(FileSystem& files, const std::string& path) 
   for (const DirEntry& entry : *entries) {
     if (entry.name == name) return FromEpochMillis(entry.modified_ms);
   }
+  // Windows and macOS open a file whatever the case of its name.
+  for (const DirEntry& entry : *entries) {
+    if (EqualsIgnoreCase(entry.name, name)) return FromEpochMillis(entry.modified_ms);
+  }
   return Status(StatusCode::kNotFound, StrCat(path, " was removed while it was being read"));
 }
 

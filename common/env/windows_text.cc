@@ -22,11 +22,25 @@ std::string FromUtf16(std::wstring_view text) {
   return narrow;
 }
 
+namespace {
+
+std::wstring FullPathOf(const std::wstring& path) {
+  std::wstring full(GetFullPathNameW(path.c_str(), 0, nullptr, nullptr), L'\0');
+  const size_t size = GetFullPathNameW(path.c_str(), static_cast<DWORD>(full.size()), full.data(), nullptr);
+  full.resize(size < full.size() ? size : 0);
+  return full;
+}
+
+}  // namespace
+
 std::wstring WindowsPath(const std::string& path) {
   const std::wstring wide = ToUtf16(path);
-  std::wstring full(GetFullPathNameW(wide.c_str(), 0, nullptr, nullptr), L'\0');
-  const size_t size = GetFullPathNameW(wide.c_str(), static_cast<DWORD>(full.size()), full.data(), nullptr);
-  full.resize(size < full.size() ? size : 0);
+  std::wstring full = FullPathOf(wide);
+  // A last name such as "con" or "aux" would otherwise mean a device.
+  if (full.starts_with(LR"(\\.\)")) {
+    full = FullPathOf(wide + L"_");
+    if (!full.empty()) full.pop_back();
+  }
   if (full.empty() || full.starts_with(LR"(\\?\)") || full.starts_with(LR"(\\.\)")) return full;
   return full.starts_with(LR"(\\)") ? LR"(\\?\UNC)" + full.substr(1) : LR"(\\?\)" + full;
 }

@@ -59,6 +59,14 @@ bool MayIdentifyServers(const CERT_CONTEXT* certificate) {
                              [](const char* id) { return std::strcmp(id, szOID_PKIX_KP_SERVER_AUTH) == 0; });
 }
 
+bool IsInStore(HCERTSTORE store, const CERT_CONTEXT* certificate) {
+  if (store == nullptr) return false;
+  const CERT_CONTEXT* found =
+      CertFindCertificateInStore(store, X509_ASN_ENCODING, 0, CERT_FIND_EXISTING, certificate, nullptr);
+  if (found != nullptr) CertFreeCertificateContext(found);
+  return found != nullptr;
+}
+
 }  // namespace
 
 ProcessIdentity DetectProcessIdentity() {
@@ -89,13 +97,15 @@ void LoadSystemTrust(ssl_ctx_st* context) {
   // The user's store includes the machine's.
   HCERTSTORE store = CertOpenSystemStoreW(0, L"ROOT");
   if (store == nullptr) return;
+  HCERTSTORE distrusted = CertOpenSystemStoreW(0, L"Disallowed");
   for (const CERT_CONTEXT* at = nullptr; (at = CertEnumCertificatesInStore(store, at)) != nullptr;) {
-    if (!MayIdentifyServers(at)) continue;
+    if (!MayIdentifyServers(at) || IsInStore(distrusted, at)) continue;
     const unsigned char* encoded = at->pbCertEncoded;
     X509* authority = d2i_X509(nullptr, &encoded, static_cast<long>(at->cbCertEncoded));
     if (authority != nullptr) X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority);
     X509_free(authority);
   }
+  if (distrusted != nullptr) CertCloseStore(distrusted, 0);
   CertCloseStore(store, 0);
   ERR_clear_error();
 }

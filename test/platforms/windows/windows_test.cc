@@ -117,6 +117,15 @@ TEST_F(WindowsTest, Tls_WithoutTrustFile_TrustsOnlyTheSystemsServerAuthorities) 
   CertControlStore(store, CERT_STORE_CTRL_COMMIT_FORCE_FLAG, CERT_STORE_CTRL_COMMIT, nullptr);
   EXPECT_EQ(send(kMinute), Status().ToString());
 
+  HCERTSTORE distrusted = CertOpenSystemStoreW(0, L"Disallowed");
+  const CERT_CONTEXT* ban = nullptr;
+  ASSERT_TRUE(CertAddCertificateContextToStore(distrusted, authority, CERT_STORE_ADD_ALWAYS, &ban));
+  CertControlStore(distrusted, CERT_STORE_CTRL_COMMIT_FORCE_FLAG, CERT_STORE_CTRL_COMMIT, nullptr);
+  EXPECT_NE(send(Millis(3000)).find("certificate"), std::string::npos);
+  CertDeleteCertificateFromStore(ban);
+  CertCloseStore(distrusted, 0);
+  EXPECT_EQ(send(kMinute), Status().ToString());
+
   ASSERT_TRUE(CertAddEnhancedKeyUsageIdentifier(authority, szOID_PKIX_KP_CODE_SIGNING));
   CertControlStore(store, CERT_STORE_CTRL_COMMIT_FORCE_FLAG, CERT_STORE_CTRL_COMMIT, nullptr);
   EXPECT_NE(send(Millis(3000)).find("certificate"), std::string::npos);
@@ -132,7 +141,9 @@ TEST_F(WindowsTest, Broadcasting_LongChineseHome_ResumesEachGroupSeparately) {
   EXPECT_EQ(Broadcast("shop|eu", 1), (std::set<std::string>{"first"}));
   ASSERT_TRUE(producer.Send({.topic = "T", .body = "second"}, {.sharding_key = "k"}).ok());
   EXPECT_EQ(Broadcast("shop|eu", 1), (std::set<std::string>{"second"}));
-  EXPECT_EQ(Broadcast("Shop|eu", 2), (std::set<std::string>{"first", "second"}));
+  for (const std::string& group :
+       {std::string("Shop|eu"), std::string("con"), std::string(120, 'A'), std::string(119, 'A') + "B"})
+    EXPECT_EQ(Broadcast(group, 2), (std::set<std::string>{"first", "second"})) << group;
   EXPECT_TRUE(std::filesystem::is_directory(L"用户"));
 }
 
@@ -145,6 +156,7 @@ TEST_F(WindowsTest, OffsetFile_InUse_IsRejected) {
     const auto first = PushConsumer::Start(options, received.Listener()).value();
     EXPECT_EQ(PushConsumer::Start(options, received.Listener()).status().code(), StatusCode::kAlreadyExists);
   }
+  options.offset_file = "位点/新/OFFSETS.json";
   EXPECT_TRUE(PushConsumer::Start(options, received.Listener()).ok());
   EXPECT_TRUE(std::filesystem::is_directory(L"位点\\新"));
 }

@@ -138,6 +138,14 @@ def headers_survive_windows_macros(directory):
         run(*compiler, "-fsyntax-only", "-Wall", "-Werror=attributes")
 
 
+def pkg_config_links_the_dlls(directory):
+    compiler = directory.parent / "toolchains" / release.TARGET / "bin/c++"
+    for package, example in (("orbitmq-client", "tags.cc"), ("rocketmq", "cpp11_api.cpp")):
+        flags = run("pkg-config", "--cflags", "--libs", directory / f"prefix/lib/pkgconfig/{package}.pc")
+        run(compiler, "-std=c++20", release.SOURCE / "example" / example, *flags.split(), "-o", "linked.exe",
+            cwd=directory)
+
+
 def zip_serves_another_compiler(wine, directory, namesrv):
     """Zig has built the DLL, and GCC builds the program, with another C runtime."""
     archive = release.pack(directory, directory)
@@ -151,6 +159,7 @@ def zip_serves_another_compiler(wine, directory, namesrv):
 
 def run_all(report, directory, servers):
     report.case("windows: headers", headers_survive_windows_macros, directory)
+    report.case("windows: pkg-config", pkg_config_links_the_dlls, directory)
     with (tempfile.TemporaryDirectory() as workdir,
           contextlib.closing(Sandbox(workdir, (None, str(servers / "mqbroker"), None))) as sandbox,
           contextlib.closing(Wine(sandbox, directory)) as wine):
