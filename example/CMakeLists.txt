@@ -6,7 +6,7 @@ cmake_minimum_required(VERSION 3.25)
 project(OrbitmqExamples LANGUAGES CXX)
 
 find_package(OrbitMQ CONFIG REQUIRED COMPONENTS testing)
-# GoogleTest is needed by unit_test, SQLite by exactly_once and payment, and spdlog by logging.
+# GoogleTest is needed by the two tests, SQLite by exactly_once and payment, and spdlog by logging.
 find_package(GTest REQUIRED)
 find_package(SQLite3 REQUIRED)
 find_package(spdlog REQUIRED)
@@ -60,6 +60,7 @@ example(tags.cc)
 example(thread_pool.cc)
 example(tls.cc)
 example(unit_test.cc OrbitMQ::testing GTest::gtest_main)
+example(test_controls.cc OrbitMQ::testing GTest::gtest_main)
 example(unknown_outcome.cc)
 example(worker.cc)
 

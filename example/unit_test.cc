@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Tests application code against a real broker with GoogleTest, including outages and delays, and a
-// listener without a broker.
+// Tests application code against a real broker with GoogleTest, including broker outages.
 #include <chrono>
 #include <future>
 #include <span>
@@ -11,8 +10,6 @@
 
 #include "orbitmq/producer.h"
 #include "orbitmq/push_consumer.h"
-#include "orbitmq/simple_consumer.h"
-#include "orbitmq/test_message.h"
 #include "orbitmq/testing.h"
 
 // The class under test. In a real project it would be in its own files.
@@ -26,33 +23,10 @@ class Invoices {
     message.body = "invoice for " + order;
     return producer_.Send(std::move(message)).ok();
   }
-  // Schedules a reminder to pay, which is delivered after 30 minutes.
-  bool Remind(const std::string& order) {
-    const orbitmq::Message message{
-        .topic = "Invoices", .body = "reminder for " + order, .deliver_after = std::chrono::minutes(30)};
-    return producer_.Send(message).ok();
-  }
 
  private:
   orbitmq::Producer producer_;
 };
-
-// The listener under test.
-static orbitmq::ConsumeResult PrintInvoices(std::span<const orbitmq::ReceivedMessage> messages,
-                                            orbitmq::ConsumeContext& context) {
-  for (const orbitmq::ReceivedMessage& message : messages) {
-    if (!message.Property("printer")) context.SendBack(message, "no printer");
-  }
-  return orbitmq::ConsumeResult::kSuccess;
-}
-
-TEST(PrintInvoicesTest, Message_WithoutPrinter_IsSentBack) {
-  const orbitmq::ReceivedMessage message =
-      orbitmq::MakeTestMessage({.topic = "Invoices", .body = "invoice 7", .queue_offset = 41}).value();
-  orbitmq::ConsumeContext context{.queue = message.queue()};
-  EXPECT_EQ(PrintInvoices({&message, 1}, context), orbitmq::ConsumeResult::kSuccess);
-  EXPECT_EQ(context.failure_reasons[41], "no printer");
-}
 
 // Each test gets its own broker, which starts in about 50 ms and stops when the test ends.
 class InvoicesTest : public testing::Test {
@@ -92,24 +66,6 @@ TEST_F(InvoicesTest, Write_WithoutBroker_Fails) {
   EXPECT_FALSE(invoices.Write("order 8"));
   ASSERT_TRUE(broker_.Restart().ok());
   EXPECT_TRUE(NewInvoices(orbitmq::Millis(3000)).Write("order 8"));
-}
-
-TEST_F(InvoicesTest, Write_RejectedOnce_FailsOnce) {
-  Invoices invoices = NewInvoices(orbitmq::Millis(3000));
-  ASSERT_TRUE(broker_.FailNextSends(1, orbitmq::StatusCode::kPermissionDenied).ok());
-  EXPECT_FALSE(invoices.Write("order 9"));
-  EXPECT_TRUE(invoices.Write("order 9"));
-}
-
-TEST_F(InvoicesTest, Remind_ArrivesAfter30Minutes) {
-  orbitmq::SimpleConsumerOptions options;
-  options.client.namesrv_addr = broker_.namesrv_addr();
-  options.group = "printers";
-  options.subscriptions = {{"Invoices"}};
-  orbitmq::SimpleConsumer consumer = orbitmq::SimpleConsumer::Start(options).value();
-  ASSERT_TRUE(NewInvoices(orbitmq::Millis(3000)).Remind("order 7"));
-  ASSERT_TRUE(broker_.AdvanceClock(std::chrono::minutes(30)).ok());
-  EXPECT_EQ(consumer.Receive().value().at(0).body(), "reminder for order 7");
 }
 
 TEST(ChatsTest, Send_ToALiteTopic_IsAccepted) {

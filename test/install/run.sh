@@ -315,6 +315,7 @@ tags alarms: lost
 thread_pool received from Telegrams
 tls sent [0-9A-F]{32} over TLS, server verified
 unit_test \[  PASSED  \] 3 tests\.
+test_controls \[  PASSED  \] 3 tests\.
 ordered_producer 1000 entries are stored
 unknown_outcome payment-4711: stored
 worker attempt 3 succeeded

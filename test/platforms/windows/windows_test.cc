@@ -117,6 +117,13 @@ TEST_F(WindowsTest, Tls_WithoutTrustFile_TrustsOnlyTheSystemsServerAuthorities) 
   CertControlStore(store, CERT_STORE_CTRL_COMMIT_FORCE_FLAG, CERT_STORE_CTRL_COMMIT, nullptr);
   EXPECT_EQ(send(kMinute), Status().ToString());
 
+  ASSERT_TRUE(CertAddEnhancedKeyUsageIdentifier(authority, szOID_PKIX_KP_CODE_SIGNING));
+  CertControlStore(store, CERT_STORE_CTRL_COMMIT_FORCE_FLAG, CERT_STORE_CTRL_COMMIT, nullptr);
+  EXPECT_NE(send(Millis(3000)).find("certificate"), std::string::npos);
+  ASSERT_TRUE(CertAddEnhancedKeyUsageIdentifier(authority, szOID_PKIX_KP_SERVER_AUTH));
+  CertControlStore(store, CERT_STORE_CTRL_COMMIT_FORCE_FLAG, CERT_STORE_CTRL_COMMIT, nullptr);
+  EXPECT_EQ(send(kMinute), Status().ToString());
+
   HCERTSTORE distrusted = CertOpenSystemStoreW(0, L"Disallowed");
   const CERT_CONTEXT* ban = nullptr;
   ASSERT_TRUE(CertAddCertificateContextToStore(distrusted, authority, CERT_STORE_ADD_ALWAYS, &ban));
@@ -124,11 +131,6 @@ TEST_F(WindowsTest, Tls_WithoutTrustFile_TrustsOnlyTheSystemsServerAuthorities) 
   EXPECT_NE(send(Millis(3000)).find("certificate"), std::string::npos);
   CertDeleteCertificateFromStore(ban);
   CertCloseStore(distrusted, 0);
-  EXPECT_EQ(send(kMinute), Status().ToString());
-
-  ASSERT_TRUE(CertAddEnhancedKeyUsageIdentifier(authority, szOID_PKIX_KP_CODE_SIGNING));
-  CertControlStore(store, CERT_STORE_CTRL_COMMIT_FORCE_FLAG, CERT_STORE_CTRL_COMMIT, nullptr);
-  EXPECT_NE(send(Millis(3000)).find("certificate"), std::string::npos);
   CertDeleteCertificateFromStore(authority);
   CertCloseStore(store, 0);
 }

@@ -415,8 +415,8 @@ TEST(Doctor, UnsatisfiableReplicaCounts_AreReported) {
   ClusterSnapshot snapshot = HealthyCluster();
   snapshot.brokers[0].config["inSyncReplicas"] = "3";
   EXPECT_EQ(FindingsText(snapshot),
-            "E a 10.0.0.1:10911: inSyncReplicas is 3, but only 2 brokers are registered: no send returns "
-            "SEND_OK\n");
+            "E a 10.0.0.1:10911: inSyncReplicas is 3, but only 2 brokers are registered: no send "
+            "succeeds\n");
   snapshot.brokers[0].config["inSyncReplicas"] = "2";
   snapshot.brokers[0].config["minInSyncReplicas"] = "3";
   EXPECT_EQ(FindingsText(snapshot),
