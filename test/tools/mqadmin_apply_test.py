@@ -427,6 +427,8 @@ def a_password_changes_only_if_it_differs(site):
 def prune_spares_the_system_the_servers_and_the_caller(site):
     for name in ("ops", "former"):
         site.run("createUser", "-u", name, "-p", "ops-secret", "-t", "Super")
+    # Pruning also reaches the slave, which copies the users in the background.
+    site.until(lambda: "former" in site.run("listUser", "-b", site.slave).stdout)
     site.run("updateTopic", "-t", "orbitmq-mirror-west")
     site.run("updateSubGroup", "-g", "orbitmq-mirror-west")
     assert "orbitmq-mirror" not in site.export()
