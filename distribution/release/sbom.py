@@ -16,7 +16,7 @@ LICENCES = {
     "libuv1": "MIT", "libzstd": "BSD-3-Clause OR GPL-2.0-only", "lz4": "BSD-2-Clause", "nghttp2": "MIT",
     "node-chart.js": "MIT", "openssl": "Apache-2.0", "protozero": "BSD-2-Clause AND Apache-2.0",
     "raft": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "rapidjson": "MIT", "spdlog": "MIT",
-    "xxhash": "BSD-2-Clause", "yaml-cpp": "MIT", "zlib": "Zlib",
+    "tzdata": "LicenseRef-Public-Domain", "xxhash": "BSD-2-Clause", "yaml-cpp": "MIT", "zlib": "Zlib",
     # libcurl, and what Debian's build of it needs.
     "brotli": "MIT", "ca-certificates": "MPL-2.0", "curl": "curl", "cyrus-sasl2": "BSD-3-Clause-Attribution",
     "e2fsprogs": "MIT", "gnutls28": "LGPL-2.1-or-later", "keyutils": "LGPL-2.0-or-later", "krb5": "MIT",
