@@ -121,7 +121,7 @@ void TransactionChecker::Process(OpenTransaction& half, MonoTime now) {
   half.maybe_committed = false;
   if (producers.empty()) return Process(half, now);  // Reschedules it until a producer connects.
   SendChecks(message->view, half, producers);
-  open_.Schedule(half, now + CheckInterval(*options, half.check_count));
+  open_.Schedule(half, now + CheckInterval(*options, tracker_.CountedChecks(half)));
 }
 
 // A master whose log is not being written and replicated cannot accept an outcome, so its checks do not

@@ -34,10 +34,6 @@ void MaybeReply(std::optional<net::ServerRequest>& request, int32_t code, std::s
   if (request) net::ReplyError(*request, code, std::move(remark));
 }
 
-int32_t CheckMaxOrUsual(const BrokerOptions& options) {
-  return options.transaction_check_max > 0 ? options.transaction_check_max : kUsualCheckCount;
-}
-
 }  // namespace
 
 TransactionTracker::TransactionTracker(const MasterService::Dependencies& deps,
@@ -65,7 +61,7 @@ Status TransactionTracker::Recover(const std::atomic<bool>& keep_running, OpenTr
   const ApacheTransactionProgress apache{
       .half = known(names::kTransHalfTopic),
       .op = known(names::kTransOpHalfTopic),
-      .check_max = CheckMaxOrUsual(*options),
+      .check_max = options->transaction_check_max > 0 ? options->transaction_check_max : kUsualCheckCount,
       .oldest = deps_.env.clock().Wall() - std::chrono::hours(options->file_reserved_time)};
   return RecoverTransactions(*store_, apache, keep_running, open);
 }
@@ -360,15 +356,17 @@ void TransactionTracker::Remove(OpenTransaction& half, TransactionMetrics::End h
   open_.RemoveWithoutOp(offset);
 }
 
-bool TransactionTracker::ShouldDiscard(const OpenTransaction& half) const {
+int32_t TransactionTracker::CountedChecks(const OpenTransaction& half) const {
   // Long enough to restart a producer that has crashed overnight.
-  constexpr Duration kUnansweredAgeMax = std::chrono::hours(12);
-  const auto options = deps_.options.Get();
-  const bool exhausted =
-      options->transaction_check_max > 0 && half.check_count >= options->transaction_check_max;
-  const bool unanswered = half.probe_count >= CheckMaxOrUsual(*options) &&
-                          deps_.env.clock().Wall() - half.stored >= kUnansweredAgeMax;
-  return exhausted || unanswered || (half.segment_expiring && !half.holds_segment) || half.released;
+  constexpr Duration kProbesCountAfter = std::chrono::hours(12);
+  const bool old = deps_.env.clock().Wall() - half.stored >= kProbesCountAfter;
+  return old ? std::max(half.check_count, half.probe_count) : half.check_count;
+}
+
+bool TransactionTracker::ShouldDiscard(const OpenTransaction& half) const {
+  const int32_t check_max = deps_.options.Get()->transaction_check_max;
+  const bool exhausted = check_max > 0 && CountedChecks(half) >= check_max;
+  return exhausted || (half.segment_expiring && !half.holds_segment) || half.released;
 }
 
 void TransactionTracker::DiscardAllOf(const std::string& user) {

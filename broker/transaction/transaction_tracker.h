@@ -54,6 +54,9 @@ class TransactionTracker final {
   bool EndedElsewhere(LogOffset half) const { return ended_elsewhere_.contains(half.value); }
   // Whether the half message is being copied forward.
   bool IsMoving(const OpenTransaction& half) const { return moving_.contains(half.offset); }
+  // The checks that slow down further ones and count toward transactionCheckMax. Probes count only after
+  // hours, because their silence may just mean that the producer with the checker is down.
+  int32_t CountedChecks(const OpenTransaction& half) const;
   bool ShouldDiscard(const OpenTransaction& half) const;
   // Builds the message that committing `half` would store.
   Result<PutMessage> BuildCommittedCopy(const MessageView& half) const;

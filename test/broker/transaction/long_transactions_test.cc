@@ -3,6 +3,7 @@
 #include <string>
 
 #include "common/message/names.h"
+#include "remoting/protocol/headers/grpc_endpoint.h"
 #include "test/broker/transaction/transactions_fixture.h"
 
 namespace orbitmq::broker {
@@ -22,6 +23,15 @@ class LongTransactionsTest : public TransactionsTest {
       if (open.msg_id == original.key) return {original.key, open.queue_offset, open.commit_log_offset};
     }
     return {};
+  }
+  // Runs while the only producer is a gRPC client that has never used a transaction.
+  void RunWithoutChecker(Duration time) {
+    Command heartbeat = ProducerHeartbeat();
+    heartbeat.ext.Set(proto::kUsesTransactionsKey, "false");
+    for (; time > Duration{}; time -= seconds(60)) {
+      EXPECT_EQ(caller_->Call(heartbeat).code, ResponseCode::kSuccess);
+      Run(seconds(60));
+    }
   }
   void Restart() {
     Run(seconds(1));
@@ -46,6 +56,30 @@ TEST_F(LongTransactionsTest, Unresolved_IsNeverDiscardedAndChecksBackOff) {
   EXPECT_EQ(caller_->Call(CheckResponse(checks->back(), kCommit)).code, ResponseCode::kSuccess);
   Run(seconds(1));
   EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
+TEST_F(LongTransactionsTest, OnlyProducersWithoutACheckerForADay_StaysOpenAndProbesBackOff) {
+  Start();
+  const auto probes = caller_->RecordRequests(RequestCode::kCheckTransactionState, std::nullopt);
+  SendHalf("a");
+  RunWithoutChecker(hours(23));
+  probes->clear();
+  RunWithoutChecker(hours(1));
+  ASSERT_EQ(probes->size(), 6u);
+  EXPECT_EQ(caller_->Call(CheckResponse(probes->back(), kCommit)).code, ResponseCode::kSuccess);
+  Run(seconds(1));
+  EXPECT_EQ(Bodies("T"), Texts{"a"});
+}
+
+TEST_F(LongTransactionsTest, CheckMaxIsSet_ProbesCountOnlyAfterTwelveHours) {
+  BrokerOptions options = Options();
+  options.transaction_check_max = 20;
+  Start(options);
+  SendHalf("a");
+  RunWithoutChecker(hours(11));
+  EXPECT_EQ(ListOpenTransactions().transactions.size(), 1u);
+  RunWithoutChecker(hours(2));
+  EXPECT_EQ(Bodies(std::string(names::kTransCheckMaxTimeTopic), 0), Texts{"a"});
 }
 
 TEST_F(LongTransactionsTest, CheckMaxIsSet_ChecksKeepTheirPace) {
