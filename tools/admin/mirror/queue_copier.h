@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -86,7 +87,6 @@ class QueueCopier final : public std::enable_shared_from_this<QueueCopier> {
   Async<Done> AwaitMessages();
   Async<int64_t> FetchStoreTime(int64_t offset);
   Async<Done> Rewind();
-  bool IsSkipped(int64_t offset) const;
   Async<Done> CopyPage(QueuePage page);
   Async<size_t> SendSome(std::span<const MessageView> messages);
   Status RecordSent(std::span<const MessageView> messages, const Result<proto::Command>& reply);
@@ -96,6 +96,7 @@ class QueueCopier final : public std::enable_shared_from_this<QueueCopier> {
   const MirrorContext& context_;
   const MessageQueue source_;
   const Destination destination_;
+  const std::set<int64_t> skipped_;
   std::shared_ptr<const char> running_;
 
   // Owned by the loop.
