@@ -40,8 +40,7 @@ while read -r line; do server=$line; done
 rm -rf -- "$1" || { sleep 1; rm -rf -- "$1"; })";
 
 // The launcher reports its pid to the watchdog before it execs the server, so the watchdog knows of every
-// server. The variable makes the server read commands (common/process/control_socket.h). Unlike a flag, it
-// does not keep an older server from starting.
+// server. The variable makes the server read commands (common/process/control_socket.h).
 constexpr char kLauncherScript[] = R"(echo $$ >&3; export ORBITMQ_TEST_CONTROLS=1; exec "$@" 3>&-)";
 
 Status IoError(std::string_view what, int error) {
@@ -354,10 +353,9 @@ Status ServerProcess::CheckTakesCommands() const {
   if (server_ == 0) return Status(StatusCode::kFailedPrecondition, "the broker is not running");
   if (frozen_) return Status(StatusCode::kFailedPrecondition, "the broker is frozen; call Thaw first");
   if (takes_commands_) return {};
-  return Status(StatusCode::kNotSupported,
-                program_ +
-                    " has no test controls; use the mqbroker of this library's version, and do not "
-                    "redirect its standard input");
+  return Status(
+      StatusCode::kNotSupported,
+      program_ + " has no test controls; a wrapper must pass on its standard input and environment");
 }
 
 // A failure shows as a missing answer.

@@ -57,8 +57,7 @@ enum class WhenFull : uint8_t {
   kWait,
 };
 
-// Options for Producer::Start(), which validates them. Options that the Java client also has have its
-// defaults, except for `compression`, `batching` and `async_timeout`.
+// Options for Producer::Start(), which validates them.
 struct ProducerOptions {
   // NameServer addresses and other options common to all clients.
   ClientOptions client{};

@@ -25,7 +25,7 @@ class ProcessContext;
 class PushConsumerCore;
 }  // namespace client
 
-// Options for PushConsumer::Start(), which validates them. Defaults match the Java client.
+// Options for PushConsumer::Start(), which validates them.
 struct PushConsumerOptions {
   // NameServer addresses and other options common to all clients.
   ClientOptions client{};

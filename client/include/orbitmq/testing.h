@@ -147,7 +147,7 @@ class ORBITMQ_EXPORT TestBroker final {
   //
   // - kInvalidArgument: `span` is negative, or the clock would be more than 3,650 days ahead.
   // - kFailedPrecondition: the broker is frozen.
-  // - kNotSupported: `mqbroker` is too old, or a wrapper script has replaced its standard input.
+  // - kNotSupported: a wrapper script has replaced the broker's standard input or environment.
   // - kUnavailable, kTimeout: the broker has exited, or did not respond within `start_timeout`.
   Status AdvanceClock(Millis span);
 

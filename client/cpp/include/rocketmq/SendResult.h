@@ -6,7 +6,7 @@
 namespace rocketmq {
 
 // The master has stored the message in every case. The other values than SEND_OK mean that the flush or
-// replication that it is configured to wait for did not complete.
+// replication that it is configured to wait for did not complete. Only Apache's brokers return them.
 enum SendStatus { SEND_OK, SEND_FLUSH_DISK_TIMEOUT, SEND_FLUSH_SLAVE_TIMEOUT, SEND_SLAVE_NOT_AVAILABLE };
 
 // Where and how a message was stored.
