@@ -95,7 +95,7 @@ class AccessControl::Sender final : public net::Principal {
 
   bool IsUnrestricted(int32_t code) const {
     const net::AccessOptions& options = owner_.options_;
-    return user_->super_user || !options.authorization_enabled || options.unauthorized_codes.contains(code);
+    return user_->super_user || !options.authorizes() || options.unauthorized_codes.contains(code);
   }
 
   // Returns null if the user, who is not a super user, has all of the rights.

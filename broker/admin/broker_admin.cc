@@ -311,7 +311,7 @@ void BrokerAdmin::GetConfig(net::ServerRequest request) {
   const auto& access = options.access;
   std::string more = StrCat(
       "authenticationEnabled=", access.authentication_enabled, "\naccessControlDryRun=", access.dry_run,
-      "\nauthorizationEnabled=", access.authorization_enabled,
+      "\nauthorizationEnabled=", access.authorizes(),
       "\nauthenticationWhitelist=", access.authentication_whitelist,
       "\nauthorizationWhitelist=", access.authorization_whitelist, "\n", net::RenderPlaintextClients(access));
   more += RenderSetting(proto::kWrittenOptionsKey,

@@ -29,7 +29,13 @@ std::vector<net::RestartObstacle> FindRestartObstacles(Env& env, BrokerOptions o
                                                        const net::Predecessor& running,
                                                        const std::optional<LogExtent>& log);
 
-// Calls net::FindFilterWarnings for the listener of `running` that serves clients. Blocks.
-std::vector<std::string> FindFilterWarnings(Env& env, BrokerOptions options, const net::Predecessor& running);
+struct RunningBrokerFindings {
+  std::optional<net::RestartObstacle> obstacle;
+  std::vector<std::string> warnings;
+};
+
+// Calls net::FindAclObstacle and net::FindFilterWarnings for the listener of `running` that serves clients.
+// Blocks.
+RunningBrokerFindings AskRunningBroker(Env& env, BrokerOptions options, const net::Predecessor& running);
 
 }  // namespace orbitmq::broker

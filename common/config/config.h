@@ -132,6 +132,23 @@ auto BoolOption(std::string_view name, Reload reload, std::string_view doc) {
   static_assert(std::is_same_v<config_internal::ValueOf<kMember>, bool>);
   return config_internal::Make<kMember>(name, OptionType::kBool, reload, doc);
 }
+// A std::optional<bool> whose default depends on other options. It reports `kInEffect`, a function of the
+// struct, so that printed options are as safe as the file that omits the key.
+template <auto kMember, auto kInEffect>
+auto DerivedBoolOption(std::string_view name, std::string_view doc) {
+  using S = config_internal::StructOf<kMember>;
+  OptionSpec spec;
+  spec.name = name;
+  spec.type = OptionType::kBool;
+  spec.doc = doc;
+  spec.get = [](const void* object) -> OptionValue {
+    return std::invoke(kInEffect, *static_cast<const S*>(object));
+  };
+  spec.set = [](void* object, OptionValue value) {
+    static_cast<S*>(object)->*kMember = std::get<bool>(value);
+  };
+  return OptionOf<S>{spec};
+}
 // An int32_t or int64_t. The range is inclusive and limited to that of the type.
 template <auto kMember>
 auto IntOption(std::string_view name, IntRange range, Reload reload, std::string_view doc) {

@@ -161,7 +161,7 @@ Status CheckAccessCombination(const AccessOptions& options, const TlsServerSetti
     return InvalidAccessOption(kPlaintextClientsKey,
                                "needs authenticationEnabled=true, or these addresses would have full access");
   }
-  if (options.authorization_enabled && !options.authentication_enabled) {
+  if (options.authorizes() && !options.authentication_enabled) {
     return InvalidAccessOption("authorizationEnabled",
                                "needs authenticationEnabled=true, or anyone could claim to be any user");
   }
@@ -199,9 +199,10 @@ std::vector<OptionOf<AccessOptions>> UserOptions() {
           "allowAnonymous", Reload::kNo,
           "Whether a server without authentication or required client certificates may serve other machines. "
           "Anyone who can connect then has full access. It does not turn either of them off."),
-      BoolOption<&A::authorization_enabled>(
-          "authorizationEnabled", Reload::kNo,
-          "Whether a user needs an ACL entry for each topic and group. Needs authenticationEnabled."),
+      DerivedBoolOption<&A::authorization, &A::authorizes>(
+          "authorizationEnabled",
+          "Whether a user needs an ACL entry for each topic and group. Needs authenticationEnabled, and if "
+          "omitted, has its value."),
       BoolOption<&A::dry_run>("accessControlDryRun", Reload::kNo,
                               "Whether to serve the requests that access control would deny, and only write "
                               "them to the audit log. Managing users still needs a super user."),

@@ -25,11 +25,13 @@ class UnauthenticatedPeers;
 // The access control options, which are the same for all servers. None of them can change at run time.
 struct AccessOptions {
   bool enforced() const { return authentication_enabled && !dry_run; }
+  // An operator who creates users and ACLs expects them to apply.
+  bool authorizes() const { return authorization.value_or(authentication_enabled); }
   // Applies the whitelists. An ACL can be applied only to a user whose identity has been verified, so with
   // authorization a code must be in both.
   bool RequiresSignature(int32_t code) const {
-    return authentication_enabled && (!unauthenticated_codes.contains(code) ||
-                                      (authorization_enabled && !unauthorized_codes.contains(code)));
+    return authentication_enabled &&
+           (!unauthenticated_codes.contains(code) || (authorizes() && !unauthorized_codes.contains(code)));
   }
   // Whether the peer belongs to the cluster even without the cluster key.
   bool IsTrustedServer(const Endpoint& peer, std::string_view certificate_name) const {
@@ -37,7 +39,7 @@ struct AccessOptions {
   }
 
   bool authentication_enabled = false;
-  bool authorization_enabled = false;
+  std::optional<bool> authorization{};  // As written.
   bool dry_run = false;
   bool allow_anonymous = false;
   bool in_container = false;  // Detected by main; not an option.

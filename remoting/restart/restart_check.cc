@@ -161,6 +161,18 @@ void CheckNetwork(Exposure server, const Predecessor& running, std::vector<Resta
            default_address)});
 }
 
+// Signs like a server. Null if the options are invalid, which FindRestartObstacles reports.
+std::unique_ptr<Prober> NewProberOfOwnServer(Env& env, const Exposure& next) {
+  AccessOptions access = next.access;
+  TlsServerSettings trusting = next.tls;
+  // The address is the running process's own, which no certificate need name.
+  trusting.client_verify = false;
+  const auto tls = OutgoingUsesTls(trusting) ? NewOutgoingTlsContext(trusting)
+                                             : Result<std::shared_ptr<TlsContext>>(nullptr);
+  if (!tls.ok() || !ResolveAccessOptions(env.files(), next.tls, access).ok()) return nullptr;
+  return std::make_unique<Prober>(env, *tls, ServerSignerOf(access));
+}
+
 }  // namespace
 
 RestartObstacle FailureToStart(const Status& why) {
@@ -183,20 +195,29 @@ std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& nex
   return obstacles;
 }
 
+std::optional<RestartObstacle> FindAclObstacle(Env& env, const Exposure& next, const Endpoint& broker) {
+  if (!next.access.enforced() || next.access.authorization.has_value()) return std::nullopt;
+  const auto prober = NewProberOfOwnServer(env, next);
+  if (!prober) return std::nullopt;
+  const auto config = prober->Call(&AdminStub::GetConfig, broker);
+  if (!config.ok()) return std::nullopt;
+  const auto lines = Split(*config, '\n');
+  if (std::ranges::count(lines, "authenticationEnabled=true") == 0 ||
+      std::ranges::count(lines, "authorizationEnabled=false") == 0) {
+    return std::nullopt;
+  }
+  return RestartObstacle{"it would deny the users that have no ACL, whom it serves now",
+                         "create their ACLs and add authorizationEnabled=true, or add "
+                         "authorizationEnabled=false to let every user use every topic"};
+}
+
 std::vector<std::string> FindFilterWarnings(Env& env, const Exposure& next, const Endpoint& broker) {
-  AccessOptions access = next.access;
-  TlsServerSettings trusting = next.tls;
-  trusting.client_verify =
-      false;  // The address is the running process's own, which no certificate need name.
-  const auto tls = OutgoingUsesTls(trusting) ? NewOutgoingTlsContext(trusting)
-                                             : Result<std::shared_ptr<TlsContext>>(nullptr);
-  // FindRestartObstacles reports invalid options.
-  if (!tls.ok() || !ResolveAccessOptions(env.files(), next.tls, access).ok()) return {};
-  Prober prober(env, *tls, ServerSignerOf(access));
-  const auto runtime = prober.Call(&AdminStub::GetRuntimeStats, broker);
+  const auto prober = NewProberOfOwnServer(env, next);
+  if (!prober) return {};
+  const auto runtime = prober->Call(&AdminStub::GetRuntimeStats, broker);
   if (runtime.ok() && runtime->table.contains(proto::kFilterHoldCountKey)) return {};
   FilterSurvey survey{.incomplete = runtime.status()};
-  if (runtime.ok()) survey.Add(prober, broker);
+  if (runtime.ok()) survey.Add(*prober, broker);
   std::vector<std::string> warnings;
   for (const auto& [group, conflict] : survey.conflicts) {
     if (conflict.empty()) continue;

@@ -2,6 +2,7 @@
 // Finds out, while a server still runs, what would go wrong if this program replaced it (decision 0193).
 #pragma once
 
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -40,6 +41,10 @@ struct Successor {
 // the successor's keys, and sends each peer an unsigned request. A peer that is down is no obstacle. Blocks.
 std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& next,
                                                   const Predecessor& running);
+
+// An obstacle if the running `broker` has users but ignores ACLs, and the successor would apply them although
+// no option says so. Signs its request like a server. Blocks.
+std::optional<RestartObstacle> FindAclObstacle(Env& env, const Exposure& next, const Endpoint& broker);
 
 // Warnings about the consumer groups whose queues the successor would hold, and the running `broker` does
 // not. They are no obstacles, because the operator can only opt out afterwards. Signs its requests like a

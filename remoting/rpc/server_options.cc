@@ -10,23 +10,6 @@ namespace {
 
 constexpr std::string_view kModes[] = {"disabled", "permissive", "enforcing"};
 
-// It reports the value in effect, so that printed options are as safe as the file that omits the key.
-OptionOf<TlsServerSettings> AuthServerOption() {
-  OptionSpec spec;
-  spec.name = "tls.client.authServer";
-  spec.type = OptionType::kBool;
-  spec.doc =
-      "Verify the server's certificate chain and host name on outgoing TLS connections. If omitted, true "
-      "with tls.client.trustCertPath or tls.server.mode=enforcing.";
-  spec.get = [](const void* object) -> OptionValue {
-    return VerifiesServers(*static_cast<const TlsServerSettings*>(object));
-  };
-  spec.set = [](void* object, OptionValue value) {
-    static_cast<TlsServerSettings*>(object)->client_verify = std::get<bool>(value);
-  };
-  return {spec};
-}
-
 }  // namespace
 
 const OptionTable<TlsServerSettings>& TlsServerOptionTable() {
@@ -71,7 +54,10 @@ const OptionTable<TlsServerSettings>& TlsServerOptionTable() {
               "tls.enable", Reload::kNo,
               "Use TLS for outgoing connections, such as a broker's connections to "
               "NameServers and other brokers. Implied by tls.server.mode=enforcing."),
-          AuthServerOption(),
+          DerivedBoolOption<&S::client_verify, VerifiesServers>(
+              "tls.client.authServer",
+              "Verify the server's certificate chain and host name on outgoing TLS connections. If omitted, "
+              "true with tls.client.trustCertPath or tls.server.mode=enforcing."),
           TextOption<&S::client_trusted_ca_path>(
               "tls.client.trustCertPath", Reload::kNo,
               "PEM file with the certificate authorities trusted on outgoing "

@@ -142,6 +142,21 @@ def certificates_of_nameservers_and_other_brokers_are_checked(site):
 
 
 @case
+def broker_that_would_begin_to_apply_acls_is_found(site):
+    (site.home / "cluster.key").touch(0o600)
+    (site.home / "cluster.key").write_text("0123456789abcdef" * 4)
+    users = (LOCAL, "authenticationEnabled=true", "clusterKeyFile=cluster.key")
+    off = "authorizationEnabled=false"
+    broker = Server(site, "mqbroker", *users, off)
+    output = broker.check(*users)
+    assert "would deny the users that have no ACL" in output and off in output, output
+    for decision in (off, "authorizationEnabled=true"):
+        broker.check(*users, decision, code=0)
+    assert broker.process.stop() == 0
+    Server(site, "mqbroker", *users).check(*users, code=0)
+
+
+@case
 def broker_with_a_ca_does_not_register_with_an_impostor(site):
     Server(site, "mqnamesrv")
     broker = Server(site, "mqbroker", "namesrvAddr=127.0.0.1:9876", "brokerName=verifying", "tls.enable=true",

@@ -33,7 +33,6 @@ constexpr uint64_t kAnyQuota = uint64_t{1} << 40;
 net::AccessOptions AccessOf(FailoverScope scope) {
   if (scope != FailoverScope::kSecured) return {};
   return {.authentication_enabled = true,
-          .authorization_enabled = true,
           .cluster_key = net::ClusterKey("the cluster key"),
           .initial_user = proto::SessionCredentials{"admin", "admin-password"}};
 }

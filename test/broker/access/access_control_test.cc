@@ -453,9 +453,16 @@ TEST_F(AccessModesTest, DryRun_ServesAndAudits_ButProtectsUsers) {
   EXPECT_EQ(alice->Call(PutUser("intruder")).code, kDenied);
 }
 
-TEST_F(AccessModesTest, AuthenticationAlone_AllowsEveryUserAllButUserManagement) {
+TEST_F(AccessModesTest, AuthorizationOmitted_AclsApply) {
   BrokerOptions options = Secured();
-  options.access.authorization_enabled = false;
+  options.access.authorization.reset();
+  Start(options);
+  EXPECT_EQ(NewUser("alice")->Call(SendRequest({})).code, kDenied);
+}
+
+TEST_F(AccessModesTest, AuthorizationOff_AllowsEveryUserAllButUserManagement) {
+  BrokerOptions options = Secured();
+  options.access.authorization = false;
   Start(options);
   const auto alice = NewUser("alice");
   EXPECT_EQ(alice->Call(SendRequest({})).code, 0);
@@ -482,7 +489,7 @@ TEST_F(AccessModesTest, Start_OpenOrUnusableConfiguration_Fails) {
   ASSERT_TRUE(broker_env_->files().CreateDirectories("/etc").ok());
   ASSERT_TRUE(WriteFileAtomically(broker_env_->files(), "/etc/short.key", "s3cret\n").ok());
   const std::pair<const char*, void (*)(net::AccessOptions&)> cases[] = {
-      {"authorizationEnabled", [](net::AccessOptions& o) { o.authentication_enabled = false; }},
+      {"authorizationEnabled", [](net::AccessOptions& o) { o = {.authorization = true}; }},
       {"needs clusterKeyFile", [](net::AccessOptions& o) { o.cluster_key.reset(); }},
       {"/missing.key", [](net::AccessOptions& o) { o.cluster_key_file = "/missing.key"; }},
       {"32 random characters", [](net::AccessOptions& o) { o.cluster_key_file = "/etc/short.key"; }},

@@ -27,7 +27,7 @@ inline net::AccessOptions WithUserTable() {
 
 inline net::AccessOptions Enforced() {
   net::AccessOptions options = WithUserTable();
-  options.authentication_enabled = options.authorization_enabled = true;
+  options.authentication_enabled = true;
   return options;
 }
 

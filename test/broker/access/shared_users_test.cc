@@ -287,7 +287,7 @@ TEST_F(SharedUsersTest, Listings_OmitOtherClusters) {
 }
 
 TEST_F(SharedUsersTest, NormalUser_NeedsAnAcl_EvenWithoutAuthorization) {
-  access_.authorization_enabled = false;
+  access_.authorization = false;
   StartServers();
   const Endpoint broker = AddBroker("A");
   Change(broker, PutUser("alice"));

@@ -127,6 +127,7 @@ TEST_F(FailureReasonTest, SendBackFails_ThePublishedRetryHasTheReason) {
   net::AccessOptions& access = broker_.options_for_next_start().access;
   access = broker::access::WithUserTable();
   access.authentication_enabled = true;
+  access.authorization = false;
   using Code = proto::RequestCode;
   for (const int32_t code :
        {Code::kSendMessage, Code::kSendMessageV2, Code::kPullMessage, Code::kHeartBeat,

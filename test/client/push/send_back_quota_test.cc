@@ -20,6 +20,7 @@ class SendBackQuotaTest : public PopTest, public testing::WithParamInterface<Del
     net::AccessOptions& access = broker_.options_for_next_start().access;
     access = broker::access::WithUserTable();
     access.authentication_enabled = true;
+    access.authorization = false;
     // The fixture does not sign its own requests.
     access.authentication_whitelist =
         StrCat(int{RequestCode::kSendMessage}, ",", int{RequestCode::kSetMessageRequestMode}, ",",

@@ -89,7 +89,6 @@ class TieredRun final {
     };
     if (secured_) {
       spec.access = {.authentication_enabled = true,
-                     .authorization_enabled = true,
                      .cluster_key = net::ClusterKey("the cluster key"),
                      .initial_user = proto::SessionCredentials{"admin", "admin-password"}};
     }

@@ -53,7 +53,7 @@ class UpgradeRun final {
   static constexpr char kKeyPath[] = "/etc/cluster.key";
 
   static net::AccessOptions AccessControl() {
-    net::AccessOptions access{.authentication_enabled = true, .authorization_enabled = true};
+    net::AccessOptions access{.authentication_enabled = true};
     access.cluster_key_file = kKeyPath;
     access.initial_user = proto::SessionCredentials{"admin", "configured"};
     return access;

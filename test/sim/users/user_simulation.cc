@@ -75,7 +75,7 @@ class UserRun final {
   static constexpr size_t kKeyDigits = 64;
 
   static net::AccessOptions AccessControl() {
-    net::AccessOptions access{.authentication_enabled = true, .authorization_enabled = true};
+    net::AccessOptions access{.authentication_enabled = true};
     access.cluster_key_file = kKeyPath;
     access.initial_user = proto::SessionCredentials{"admin", "configured"};
     access.recovery_user = proto::SessionCredentials{"recovery", "recovery-password"};

@@ -55,6 +55,10 @@ void ExamineExposure(const std::string& where, std::map<std::string, std::string
         {Severity::kWarning, where,
          StrCat(listens, " with access control in dry-run mode, so it only logs what it would deny"),
          "once the audit log shows no more 'would deny', restart it without accessControlDryRun"});
+  } else if (config["authorizationEnabled"] == "false") {
+    findings.push_back({Severity::kWarning, where,
+                        StrCat(listens, " and ignores ACLs, so every user can use every topic and group"),
+                        "unless you want that, create the users' ACLs, and set authorizationEnabled=true"});
   }
 }
 

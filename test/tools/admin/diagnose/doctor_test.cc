@@ -72,6 +72,16 @@ TEST(Doctor, OpenServerBeyondLoopback_IsAWarning) {
                    "logs what it would deny\n"));
 }
 
+TEST(Doctor, BrokerThatIgnoresAcls_IsAWarning) {
+  ClusterSnapshot snapshot = HealthyCluster();
+  Configure(snapshot, "bindAddress", "0.0.0.0", "0.0.0.0");
+  Configure(snapshot, "authenticationEnabled", "true", "true");
+  Configure(snapshot, "authorizationEnabled", "false", "true");
+  EXPECT_EQ(FindingsText(snapshot),
+            "W a 10.0.0.1:10911: listens on 0.0.0.0 and ignores ACLs, so every user can use every topic and "
+            "group\n");
+}
+
 TEST(Doctor, RequiredClientCertificates_ProtectAServerUnlessItReplicatesInPlainText) {
   ClusterSnapshot snapshot = HealthyCluster();
   Configure(snapshot, "bindAddress", "0.0.0.0", "0.0.0.0");
