@@ -80,8 +80,9 @@ case $command in
       "$tree/test-bin/e2e_client" "$tree/bin/mqadmin" --features --tiered --failovers "${number:-105}"
     ;;
   upgrade)
-    build mqnamesrv mqbroker e2e_client mqadmin
-    exec python3 test/upgrade/rolling_upgrade.py "$tree"
+    build server tools e2e_client
+    python3 test/upgrade/rolling_upgrade.py "$tree"
+    exec python3 test/upgrade/package_upgrade.py "$tree/bin" "$tree/test-bin/e2e_client" build/upgrade
     ;;
   election)
     build mqnamesrv mqbroker e2e_client mqadmin

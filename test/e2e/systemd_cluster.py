@@ -20,73 +20,47 @@ import urllib.request
 
 sys.path.insert(1, f"{sys.path[0]}/..")
 
-from generated_cluster import BIN, PROJECT, Workstation, check_restore, prepare_restore, scrape
-from harness import TIMEOUT, case, eventually, isolate, run_in_order, until, wire
+from generated_cluster import BIN, PROJECT, check_restore, prepare_restore, scrape
+from harness import TIMEOUT, case, eventually, isolate, run_in_order, until
 from harness.machines import MACHINE, MachineSandbox
-from harness.network import NETWORK, Hub, execute, make_hub
+from harness.network import Hub, execute, make_hub
 from harness.s3_server import S3Server, provide_s3_server
-from harness.sandbox import receive_all
-from journals import QUEUES, Journals, Scan, assert_none, lost, stop_senders
+from journals import assert_none
 from prometheus import unpack_prometheus
+from systemd_site import CLUSTER, PORTS, SHARED_NAME, Site
 
 CLIENT, WORK = (pathlib.Path(path).resolve() for path in sys.argv[2:4])
-CLUSTER, TOPIC, GRPC_TOPIC, SHARED_NAME = ("-c", "DefaultCluster"), "orders", "events", "mq.example.com"
-PORTS = {"namesrv": 9876, "broker-a": 10911, "broker-b": 10921}
+GRPC_TOPIC = "events"
 INSTALL = {"packages": "dpkg -i /srv/*.deb",
            "tarball": "cd /root && tar -xzf /srv/*.tar.gz && sh orbitmq-*/install.sh && rm -r orbitmq-*"}
 WIPE = ("rm -r /var/lib/orbitmq/* /etc/orbitmq/* /etc/systemd/system/orbitmq-* "
         "/etc/systemd/system/multi-user.*/orbitmq-*")
-SSH = """#!/bin/sh
-exec nsenter --all --target "$(cat "$HOME/${1#root@}.pid")" env -i PATH=/usr/sbin:/usr/bin sh -c "$2"
-"""
 
 
-def unit_of(server):
-    return "orbitmq-namesrv" if server == "namesrv" else f"orbitmq-broker@{server}"
-
-
-class Cluster(Workstation):
+class Cluster(Site):
     """A cluster on the first three machines, with a producer, a consumer and a gRPC producer."""
 
     def __init__(self, sandbox):
         super().__init__(sandbox)
-        self.sandbox, self.broker_count = sandbox, 3
-        (self.home / "bin").mkdir()
-        (self.home / "bin/ssh").touch(0o755)
-        (self.home / "bin/ssh").write_text(SSH)
+        self.broker_count = 3
         self.run(MACHINE, "install", self.home / "package", BIN)
         self.build_package(1, self.home / "packages/srv")
         self.run(PROJECT / "distribution/release/pack.py", BIN.parent, self.home / "tarball/srv")
-        names = self.home / "names/etc/hosts"
-        names.parent.mkdir(parents=True)
-        names.write_text("".join(f"{NETWORK}.{10 + number} mq{number}\n" for number in range(1, 5)) +
-                         "".join(f"{NETWORK}.{10 + number} {SHARED_NAME}\n" for number in range(1, 4)))
-        execute("mount", "--bind", names, "/etc/hosts")
-        self.hosts = [f"mq{number}" for number in range(1, 5)]
-        origins = dict(zip(self.hosts, ("tarball", "packages") * 2))
-        for number, host in enumerate(self.hosts, 11):
-            machine = sandbox.boot(number, self.home / origins[host], self.home / "names", WORK / "debian")
-            (self.home / f"{host}.pid").write_text(machine.pid)
-        for host in self.hosts:
-            eventually(lambda: self.on(host, "systemctl is-active multi-user.target"), interval=0.5)
-            self.on(host, INSTALL[origins[host]])
+        origins = ("tarball", "packages") * 2
+        self.boot([self.home / origin for origin in origins], WORK / "debian")
+        for host, origin in zip(self.hosts, origins):
+            self.on(host, INSTALL[origin])
         self.init("--host", ",".join(self.hosts[:3]), "--prometheus", Hub.address,
                   "--shared-name", SHARED_NAME, "--console", "mq1,mq2")
         self.deploy()
         self.mqadmin("doctor")
         self.await_health(self.broker_count)
-        self.mqadmin("updateTopic", *CLUSTER, "-t", TOPIC, "-r", QUEUES, "-w", QUEUES)
-        for user, *rights in (("shop", "--producer"), ("billing", "--consumer", "-g", "billing")):
-            self.mqadmin("createUser", *CLUSTER, "-u", user, "-p", "first-password")
-            self.mqadmin("grant", *CLUSTER, "-u", user, "-t", TOPIC, *rights)
+        self.start_load()
         self.mqadmin("updateTopic", *CLUSTER, "-t", GRPC_TOPIC)
         self.mqadmin("createUser", *CLUSTER, "-u", "web", "-p", "web-password")
         self.mqadmin("grant", *CLUSTER, "-u", "web", "-t", GRPC_TOPIC, "--producer")
         self.grpc_sender, self.grpc_outcomes = None, []
         self.restart_grpc_sender()
-        self.journals = Journals([])
-        self.sender = self.start_sender("first-password", 0)
-        self.receiver = self.client("receive", "billing", "first-password", group="billing", journal="yes")
 
     def build_package(self, version, directory):
         root, architecture = self.home / "package", execute("dpkg", "--print-architecture").strip()
@@ -109,9 +83,6 @@ class Cluster(Workstation):
             (directory / name / "bin/mqbroker").write_text(broker)
         self.run("tar", "-I", "gzip -1", "-cf", directory / tarball.name, "-C", directory, name)
         return [*directory.glob("*.deb"), directory / tarball.name]
-
-    def script(self, name, *args, **options):
-        return self.run("sh", f"cluster/{name}.sh", *args, timeout=20 * TIMEOUT, **options)
 
     def restart_grpc_sender(self):
         """The client reads ca.pem only when it starts."""
@@ -145,48 +116,6 @@ class Cluster(Workstation):
         api = f"https://{host}:8443/api/v1"
         browser.open(urllib.request.Request(f"{api}/session", login, {"Content-Type": "application/json"}))
         assert json.load(browser.open(f"{api}/brokers"))["total"] == self.broker_count
-
-    def on(self, host, command, **options):
-        return self.run("ssh", host, command, **options)
-
-    def deploy(self, *hosts):
-        return self.run("sh", "cluster/deploy.sh", *hosts)
-
-    def servers(self, host):
-        """The NameServer comes first."""
-        return [name for name in PORTS if (self.files / f"hosts/{host}/{name}.conf").exists()]
-
-    def process_ids(self):
-        return {self.on(host, f"systemctl show -p InvocationID {unit_of(server)}")
-                for host in self.hosts for server in self.servers(host)}
-
-    def master(self, group):
-        return re.search(r"MasterAddr\s+(\S+)", self.mqadmin("getSyncStateSet", "-b", group))[1]
-
-    def await_can_stop(self, host, server):
-        self.mqadmin("canStop", "-b", f"{host}:{PORTS[server]}", "--wait", 120)
-
-    def client(self, command, user, password, **options):
-        return self.sandbox.client(command, (f"ORBITMQ_ACCESS_KEY={user}", f"ORBITMQ_SECRET_KEY={password}"),
-                                   namesrv=";".join(f"{host}:9876" for host in self.hosts[:3]), topic=TOPIC,
-                                   ca=self.files / "ca.pem", **options)
-
-    def start_sender(self, password, first):
-        path = self.home / f"{first}.journal"
-        sender = self.client("journal", "shop", password, file=path, first=first, rate=50, defaults="yes",
-                             timeout_ms=10000)
-        sender.wait_for("^progress")
-        self.journals.read_to[path] = 0
-        return sender
-
-    def expect_progress(self):
-        self.sender.skip_lines()
-        self.sender.wait_for("^progress")
-        self.expect_no_failed_send()
-
-    def expect_no_failed_send(self):
-        for path in self.journals.read_to:
-            assert_none(re.findall("^(?:failed|kept).*", path.read_text(), re.M))
 
     def expect_service(self):
         self.await_health(self.broker_count)
@@ -384,15 +313,7 @@ def secrets_of_a_stolen_host_stop_working(cluster):
 
 @case
 def no_send_failed_and_no_message_is_lost(cluster):
-    stop_senders([cluster.sender], cluster.journals)
-    cluster.expect_no_failed_send()
-    receive_all(cluster.receiver, cluster.journals.acked, 3 * TIMEOUT)
-    wire.credentials = tuple(re.findall("=(.*)", (cluster.files / "admin.credentials").read_text()))
-    scan = Scan(TOPIC)
-    scan.update({group: cluster.master(group) for group in ("broker-a", "broker-b")},
-                trust=ssl.create_default_context(cafile=cluster.files / "ca.pem"))
-    assert_none(lost(cluster.journals.acked.items(), scan))
-    print(f"        {len(cluster.journals.acked)} messages acknowledged, stored and consumed")
+    cluster.finish_load("broker-a", "broker-b")
     cluster.expect_grpc_progress()
     cluster.grpc_sender.kill()
     sent = {line.split()[1] for line in cluster.grpc_outcomes if line.startswith("sent")}

@@ -9,10 +9,7 @@ is at format level 1, and the rest at level 2, which both releases support. Requ
 import argparse
 import contextlib
 import json
-import os
 import pathlib
-import re
-import subprocess
 import sys
 import tempfile
 
@@ -25,27 +22,7 @@ from harness.cluster import Group
 from harness.logs import log_end
 from harness.network import execute
 from harness.s3_server import provide_s3_server
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-OLD_RELEASE = "0.2.0"
-
-
-def build_old_release():
-    """Builds the commit that the changelog records, and returns the directory of its programs."""
-    changelog = (ROOT / "CHANGELOG.md").read_text()
-    commit = re.search(rf"^## {re.escape(OLD_RELEASE)} .*\s+Release commit: `(\w+)`", changelog, re.M)[1]
-    sources = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=False)
-    if sources.returncode != 0:
-        sys.exit(f"error: cannot read commit {commit}; fetch the whole Git history, or set ORBITMQ_OLD_BIN "
-                 f"to a directory with the programs of {OLD_RELEASE}")
-    tree = ROOT / "build" / f"orbitmq-{OLD_RELEASE}"
-    tree.mkdir(parents=True, exist_ok=True)
-    # The files get the time of the commit, so a later run compiles nothing.
-    subprocess.run(["tar", "-x"], cwd=tree, input=sources.stdout, check=True)
-    subprocess.run(["cmake", "--preset", "release"], cwd=tree, check=True)
-    subprocess.run(["cmake", "--build", "build/release", "--target", "mqnamesrv", "mqbroker", "mqadmin"],
-                   cwd=tree, check=True)
-    return tree / "build/release/bin"
+from old_release import OLD_RELEASE, old_tree
 
 
 class Cluster:
@@ -150,18 +127,16 @@ def every_message_is_read_back(cluster):
 
 
 def main():
-    parser = argparse.ArgumentParser(
-        description=__doc__, epilog="ORBITMQ_OLD_BIN names the old programs' directory, to skip their build.")
+    parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("tree", type=pathlib.Path, help="the build directory of the new release")
     tree = parser.parse_args().tree.resolve()
-    # The variable also keeps the script from building again after isolate() has restarted it.
-    old = os.environ["ORBITMQ_OLD_BIN"] = os.environ.get("ORBITMQ_OLD_BIN") or str(build_old_release())
+    old = old_tree() / "bin"
     provide_s3_server()
     isolate("--net")
     report = Report()
     with report.guard("startup"), tempfile.TemporaryDirectory() as workdir:
         with contextlib.closing(Sandbox(workdir, (None, None, tree / "test-bin/e2e_client"))) as sandbox:
-            cluster = Cluster(sandbox, pathlib.Path(old).resolve(), tree / "bin")
+            cluster = Cluster(sandbox, old, tree / "bin")
             if not all(report.case(step.__name__, step, cluster) for step in CASES):
                 print_log_tails(workdir)
     return report.finish()
