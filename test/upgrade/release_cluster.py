@@ -69,6 +69,10 @@ class ReleaseCluster(Fixture):
         for name in slaves_first + self.namesrvs:
             check(self.processes[name].stop() == 0, f"{name} failed", self.processes[name].tail())
 
+    def kill(self):
+        for process in self.processes.values():
+            process.kill()
+
     def mqstore(self, *args):
         result = subprocess.run([self.binaries / "mqstore", *args], capture_output=True, text=True,
                                 timeout=TIMEOUT, check=False, cwd=self.workdir)

@@ -19,11 +19,11 @@ sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../tools"]
 from harness import Report
 from release_cluster import ReleaseCluster
 from release_features import FEATURES
+from release_features_3 import FEATURES_3
 
 # The name of each run, and the directory in the archive that it uses.
 RUNS = {"single": "single", "restored": "single", "light": "light", "replicated": "replicated",
         "tiered": "tiered"}
-ABSENT = {("0.1.0.tar.xz", "tiered")}  # Runs of features that a release did not have yet.
 
 
 def start(cluster, run):
@@ -41,23 +41,29 @@ def stop(cluster):
 
 
 def verify(report, archive, run):
-    prefix = f"{archive.name.removesuffix('.tar.xz')} {run}"
+    prefix, features = f"{archive.name.removesuffix('.tar.xz')} {run}", FEATURES | FEATURES_3
     with report.guard(prefix), tempfile.TemporaryDirectory() as workdir:
         with tarfile.open(archive) as files:
             files.extractall(workdir, [file for file in files if file.name.split("/")[0] == RUNS[run]])
         with contextlib.closing(ReleaseCluster(sys.argv[1], f"{workdir}/{RUNS[run]}")) as cluster:
             if report.case(f"{prefix} starts", start, cluster, run):
                 for name, facts in json.loads((cluster.workdir / "features.json").read_text()).items():
-                    report.case(f"{prefix} {name}", FEATURES[name].verify, cluster, facts)
+                    report.case(f"{prefix} {name}", features[name].verify, cluster, facts)
                 report.case(f"{prefix} stops with intact stores", stop, cluster)
+
+
+def runs_of(archive):
+    if archive.name == "0.1.0.tar.xz":
+        return [run for run in RUNS if run != "tiered"]
+    # Only a cleanly stopped store was backed up.
+    return [run for run in RUNS if run != "restored" or "-killed" not in archive.name]
 
 
 def main():
     report = Report()
     for archive in sys.argv[2:] or sorted(pathlib.Path(sys.path[0], "data").glob("*.tar.xz")):
-        for run in RUNS:
-            if (pathlib.Path(archive).name, run) not in ABSENT:
-                verify(report, pathlib.Path(archive), run)
+        for run in runs_of(pathlib.Path(archive)):
+            verify(report, pathlib.Path(archive), run)
     return report.finish()
 
 

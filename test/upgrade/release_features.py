@@ -124,28 +124,6 @@ class Groups:
 
 
 @feature
-class GroupStarts:
-    def write(self, cluster):
-        cluster.change("updateSubGroup", "-g", "Early")
-        cluster.change("updateSubGroup", "-g", "Replaying", "-m", "true")
-        return table(cluster, GET_GROUPS, "subscriptionGroupTable")["Early"]["orbitmqStart"]["createdAt"]
-
-    def verify(self, cluster, created_at):
-        groups = table(cluster, GET_GROUPS, "subscriptionGroupTable")
-        has(groups["Early"]["orbitmqStart"], createdAt=created_at)
-        has(groups["Replaying"]["orbitmqStart"], fromMin=True)
-
-
-@feature
-class Namespaces:
-    def write(self, cluster):
-        cluster.create_topic("Invoices", "+grpc.namespace=prod")
-
-    def verify(self, cluster, _):
-        has(table(cluster, GET_TOPICS, "topicConfigTable")["Invoices"], attributes={"grpc.namespace": "prod"})
-
-
-@feature
 class Users:
     def write(self, cluster):
         for topic in ("ShopOpen", "ShopClosed"):
@@ -519,3 +497,22 @@ class Elections:
         for broker, epochs in written["epochs"].items():
             has(state["epochs"][broker], **epochs)
         cluster.expect("Orders", *Messages.BODIES, "new")
+
+
+@feature
+class LastWrites:
+    """Only before a kill, which follows immediately, so that recovery must find these in the log."""
+
+    def write(self, cluster):
+        cluster.create_topic("Last")
+        properties = {"TRAN_MSG": "true", "PGROUP": "P"}
+        half = cluster.send("Last", "half", properties, sysFlag=Transactions.PREPARED)
+        cluster.send("Last", "timer", {"TIMER_DELAY_SEC": SOON_SECONDS})
+        cluster.send("Last", "plain", {"KEYS": "last-key"})
+        return {"half": half}
+
+    def verify(self, cluster, halves):
+        cluster.expect("Last", "plain", "timer")
+        prints(cluster, "plain", "queryMsgByKey", "-t", "Last", "-k", "last-key")
+        FEATURES["Transactions"].end(cluster, halves, "half", Transactions.COMMIT)
+        cluster.expect("Last", "plain", "timer", "half")

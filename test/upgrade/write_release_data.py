@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Writes data/RELEASE.tar.xz with the programs of a release, for release_data.py. Requires root.
 
-usage: write_release_data.py BIN_DIR
+With --kill, it ends the servers with SIGKILL, and writes data/RELEASE-killed.tar.xz.
 """
 
+import argparse
 import contextlib
 import json
 import pathlib
@@ -19,9 +20,12 @@ from harness import check, isolate
 from harness.network import execute, ip
 from release_cluster import ADMIN, BROKER_NAME, PASSWORD, PORTS, SOON_SECONDS, ReleaseCluster, address
 from release_features import DELAY_LEVELS, DISTANT_DAYS, FEATURES
+from release_features_3 import FEATURES_3
 
 # A backup records its host and directory, so the script uses neutral ones in private namespaces.
 HOST, ROOT = "example", pathlib.Path("/var/opt")
+# A crash may repeat what was consumed or delivered since the offsets were last saved.
+OFFSETS_SAVED_SECONDS = 11
 COMMON = f"""bindAddress=127.0.0.1
 authenticationEnabled=true
 authorizationEnabled=true
@@ -68,33 +72,44 @@ def configure(directory, namesrvs, brokers, features):
                         (brokers, broker + "storePathRootDir={name}\n")):
         for name in names:
             (conf / f"{name}.conf").write_text(f"listenPort={PORTS[name]}\n{COMMON}{text.format(name=name)}")
+    if "Mirror" in features:
+        (conf / "source.conf").write_text(f"{BROKER}listenPort={PORTS['b1']}\ngrpcServerPort=0\n")
     for path in conf.iterdir():
         path.chmod(0o600)
     # As under systemd, the servers must then save changed options in their data directories.
     execute("mount", "--bind", "-o", "ro", conf, conf)
 
 
-def write(binaries, directory, namesrvs, brokers, features):
+def write(binaries, directory, namesrvs, brokers, features, kill):
     configure(directory, namesrvs, brokers, features)
     with contextlib.closing(ReleaseCluster(binaries, directory)) as cluster:
         cluster.start()
         level = min(server["formatLevelMax"] for server in cluster.json("formatLevel")["servers"])
         cluster.run("raiseFormatLevel", "--level", level, "--yes")
+        facts = {name: feature.write(cluster) for name, feature in FEATURES_3.items() if name in features}
         began = time.monotonic()
-        facts = {name: feature.write(cluster) for name, feature in FEATURES.items() if name in features}
-        cluster.stop()
+        facts |= {name: feature.write(cluster) for name, feature in FEATURES.items() if name in features}
+        if kill:
+            time.sleep(OFFSETS_SAVED_SECONDS)
+            # It is verified first, because it ends a transaction that the others do not expect.
+            facts = {"LastWrites": FEATURES["LastWrites"].write(cluster)} | facts
+            cluster.kill()
+        else:
+            cluster.stop()
         check(time.monotonic() - began < SOON_SECONDS, "pending messages became due; use an idle machine")
-        if directory.name == "single":
+        if directory.name == "single" and not kill:
             cluster.mqstore("backup", brokers[0], "backup")
     (directory / "features.json").write_text(json.dumps(facts, indent=2) + "\n")
 
 
 def main():
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
-    binaries = pathlib.Path(sys.argv[1]).resolve()
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("bin_dir", type=pathlib.Path)
+    parser.add_argument("--kill", action="store_true")
+    arguments = parser.parse_args()
+    binaries, kill = arguments.bin_dir.resolve(), arguments.kill
     release = json.loads(execute(binaries / "mqadmin", "--version", "--json"))["version"]
-    target = pathlib.Path(sys.path[0], "data", f"{release}.tar.xz")
+    target = pathlib.Path(sys.path[0], "data", f"{release}{'-killed' if kill else ''}.tar.xz")
     if target.exists():
         sys.exit(f"error: {target} exists; delete it only if {release} has not been released")
     isolate("--net", "--mount", "--uts")
@@ -102,13 +117,15 @@ def main():
     socket.sethostname(HOST)
     execute("mount", "-t", "tmpfs", "tmpfs", ROOT)
     # Tiered storage has a broker of its own, because the other features need their local log.
-    write(binaries, ROOT / "tiered", ["n0"], ["b0"], {"TieredStorage"})
-    local = set(FEATURES) - {"TieredStorage"}
+    write(binaries, ROOT / "tiered", ["n0"], ["b0"], {"TieredStorage"}, kill)
+    local = set(FEATURES) - {"TieredStorage", "LastWrites"}
+    local |= set(FEATURES_3) if release != "0.2.0" else set()
     # Replicas and controllers can replace a file that a release fails to read. A single broker cannot.
-    write(binaries, ROOT / "single", ["n0"], ["b0"], local - {"Elections", "LightQueues", "LiteTopics"})
+    write(binaries, ROOT / "single", ["n0"], ["b0"], local - {"Elections", "LightQueues", "LiteTopics"}, kill)
     # With light queues, a broker keeps all committed offsets in a different file.
-    write(binaries, ROOT / "light", ["n0"], ["b0"], {"LightQueues", "LiteTopics"})
-    write(binaries, ROOT / "replicated", ["n0", "n1", "n2"], ["b0", "b1"], local)
+    write(binaries, ROOT / "light", ["n0"], ["b0"], {"LightQueues", "LiteTopics"}, kill)
+    write(binaries, ROOT / "replicated", ["n0", "n1", "n2"], ["b0", "b1"],
+          local - {"Mirror", "FilterHolds"}, kill)
     with tarfile.open(target, "x:xz", format=tarfile.GNU_FORMAT) as archive:
         for directory in sorted(ROOT.iterdir()):
             archive.add(directory, directory.name)
