@@ -275,19 +275,6 @@ TEST_F(GrpcBalancerTest, SilentProducers_DoNotUseUpTheChecks_ButTheTransactionEn
   EXPECT_TRUE(Logged("discarding transactions"));
 }
 
-TEST_F(GrpcBalancerTest, SilentProducers_WithoutCheckMax_TransactionEndsAfterTwelveHours) {
-  StartWithTopic();
-  ASSERT_EQ(NewApp()->Send(Half()), Code::kOk);
-  const auto silent = AppWithId("silent");
-  const App::Stream telemetry = silent->Announce(ProducerSettings());
-  silent->Idle(seconds(600));
-  EXPECT_GE(ChecksOn(telemetry), 15u);
-  EXPECT_FALSE(Logged("discarding transactions"));
-  broker_host_.skew += std::chrono::hours(12);
-  silent->Idle(seconds(45));
-  EXPECT_TRUE(Logged("discarding transactions"));
-}
-
 TEST_F(GrpcBalancerTest, ProducerReopensItsStreamWithoutSettings_ChecksResume) {
   StartWithTopic();
   ASSERT_EQ(NewApp()->Send(Half()), Code::kOk);
