@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Machines with a real systemd, their administrator, and the applications of a generated cluster."""
 
+import functools
 import pathlib
 import re
 import ssl
@@ -42,11 +43,12 @@ class Site(Workstation):
                                  for listed in (self.hosts, [SHARED_NAME] * 3)
                                  for number, name in enumerate(listed, 11)))
         execute("mount", "--bind", names, "/etc/hosts")
-        for number, (host, layer) in enumerate(zip(self.hosts, layers), 11):
+        for number, (host, layer) in enumerate(zip(self.hosts, layers, strict=True), 11):
             machine = self.sandbox.boot(number, layer, names.parents[1], debian)
             (self.home / f"{host}.pid").write_text(machine.pid)
         for host in self.hosts:
-            eventually(lambda: self.on(host, "systemctl is-active multi-user.target"), interval=0.5)
+            eventually(functools.partial(self.on, host, "systemctl is-active multi-user.target"),
+                       interval=0.5)
 
     def script(self, name, *args, **options):
         return self.run("sh", f"cluster/{name}.sh", *args, timeout=20 * TIMEOUT, **options)

@@ -16,7 +16,7 @@ import shutil
 import subprocess
 import sys
 
-sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../e2e"]
+sys.path.extend([f"{sys.path[0]}/..", f"{sys.path[0]}/../e2e"])
 
 from cluster_load import Load
 from failover import COPIES_PER_ATTEMPT
@@ -80,7 +80,7 @@ class Pair(Installation):
         super().__init__(sandbox, 2)
         self.addresses = {host: f"{NETWORK}.{number}" for number, host in enumerate(self.hosts, 11)}
         self.namesrv = ";".join(f"{address}:9876" for address in self.addresses.values())
-        for broker_id, (host, role) in enumerate(zip(self.hosts, ("SYNC_MASTER", "SLAVE"))):
+        for broker_id, (host, role) in enumerate(zip(self.hosts, ("SYNC_MASTER", "SLAVE"), strict=True)):
             changes = (f"s/^brokerId=.*/brokerId={broker_id}/", f"s/^brokerRole=.*/brokerRole={role}/",
                        f"s/^#brokerIP1=.*/brokerIP1={self.addresses[host]}/",
                        f"s/^namesrvAddr=.*/namesrvAddr={self.namesrv}/", "s/=ASYNC_FLUSH/=SYNC_FLUSH/")
