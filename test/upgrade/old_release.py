@@ -32,6 +32,7 @@ def build():
     subprocess.run(["tar", "-x"], cwd=tree, input=sources.stdout, check=True)
     # Its packages include no C++ runtime, and Debian's is too old for today's compiler.
     static_runtime = "-DCMAKE_EXE_LINKER_FLAGS=-static-libstdc++ -static-libgcc"
-    subprocess.run(["cmake", "--preset", "release", static_runtime], cwd=tree, check=True)
+    subprocess.run(["cmake", "--preset", "release", "-DORBITMQ_WERROR=OFF", static_runtime], cwd=tree,
+                   check=True)
     subprocess.run(["cmake", "--build", "build/release", "--target", "server", "tools"], cwd=tree, check=True)
     return tree / "build/release"
