@@ -17,9 +17,9 @@ namespace orbitmq::tools {
 struct MirrorOptions {
   std::string name{};
   TopicPatterns topics{};
-  std::string target_cluster{};        // May be empty if the target's NameServers know only one.
-  int64_t bytes_per_second = 0;        // 0 means no limit.
-  std::vector<std::string> skipped{};  // See MirrorContext.
+  std::string target_cluster{};  // May be empty if the target's NameServers know only one.
+  int64_t bytes_per_second = 0;  // 0 means no limit.
+  SkippedMessages skipped{};
 };
 
 // Returns a usage error if the sites share a broker, or if the target's cluster is ambiguous.

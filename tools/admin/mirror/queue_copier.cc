@@ -27,16 +27,6 @@ constexpr Duration kPastEndTimeout = std::chrono::seconds(10);
 // How far the clock of a source's new master may be behind that of the old one.
 constexpr int64_t kRewindMarginMs = 60'000;
 
-std::set<int64_t> SkippedOffsetsOf(const MessageQueue& queue, const std::vector<std::string>& messages) {
-  const std::string prefix = MirrorQueueText(queue) + "/";
-  std::set<int64_t> offsets;
-  for (const std::string_view message : messages) {
-    if (!message.starts_with(prefix)) continue;
-    if (const auto offset = ParseInt<int64_t>(message.substr(prefix.size()))) offsets.insert(*offset);
-  }
-  return offsets;
-}
-
 // The number of leading messages that an ordinary batch can carry: it has one birth time, and no compression.
 size_t CountBornTogether(std::span<const MessageView> messages) {
   const auto differs = [&messages](const MessageView& message) {
@@ -118,7 +108,6 @@ QueueCopier::QueueCopier(const MirrorContext& context, MirrorPosition position, 
     : context_(context),
       source_(position.source()),
       destination_(std::move(destination)),
-      skipped_(SkippedOffsetsOf(source_, context.skipped)),
       reader_(context.source, source_),
       page_bytes_(kFirstPageBytes),
       report_{.position = std::move(position)} {}
@@ -202,7 +191,7 @@ Async<Done> QueueCopier::Step() {
   }
   // The position moves only after the message before it has been read again, which shows whether the offsets
   // still mean the same messages. Normally the page includes it, but a corrupt one would end the page.
-  const bool skips = at.next < available_.end && skipped_.contains(at.next);
+  const bool skips = at.next < available_.end && context_.skipped.contains({source_, at.next});
   const bool verifies = at.next > available_.begin && at.last_stored_ms != kNoStoreTime && !skips;
   if (at.next > available_.begin && !verifies) {
     const auto before = co_await FetchStoreTime(at.next - 1);
@@ -289,7 +278,7 @@ Async<Done> QueueCopier::CopyPage(QueuePage page) {
   const int64_t first = page.messages.empty() ? page.next : page.messages.front().queue_offset.value;
   Pass(first, kNoStoreTime, first - position().next);
   const auto is_skipped = [this](const MessageView& message) {
-    return skipped_.contains(message.queue_offset.value);
+    return context_.skipped.contains({source_, message.queue_offset.value});
   };
   page.messages.erase(std::ranges::find_if(page.messages, is_skipped), page.messages.end());
   if (page.messages.empty()) co_return Done{};

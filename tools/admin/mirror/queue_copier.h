@@ -7,6 +7,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/mutex.h"
@@ -19,6 +20,9 @@
 
 namespace orbitmq::tools {
 
+// The source queue and offset of each message to leave out.
+using SkippedMessages = std::set<std::pair<MessageQueue, int64_t>>;
+
 // What all queues of a mirror share.
 struct MirrorContext {
   std::string name;
@@ -27,7 +31,7 @@ struct MirrorContext {
   MirrorSite& target;
   Executor& loop;
   std::shared_ptr<CopyBudget> budget;
-  std::vector<std::string> skipped{};  // The messages to leave out, as "topic/broker/queue/offset".
+  SkippedMessages skipped{};
 
   MonoTime Now() const { return source.cluster().env().clock().Monotonic(); }
 };
@@ -96,7 +100,6 @@ class QueueCopier final : public std::enable_shared_from_this<QueueCopier> {
   const MirrorContext& context_;
   const MessageQueue source_;
   const Destination destination_;
-  const std::set<int64_t> skipped_;
   std::shared_ptr<const char> running_;
 
   // Owned by the loop.

@@ -221,12 +221,14 @@ Result<MirrorOptions> ReadMirrorOptions(const Arguments& args) {
   if (args.Has("max-rate") && kib_per_second < 1)
     return UsageError("--max-rate must be at least 1 (KiB per second)");
   const std::string skip_list = args.Text("skip");
-  std::vector<std::string> skipped;
+  SkippedMessages skipped;
   for (const std::string_view message :
        args.Has("skip") ? Split(skip_list, ',') : std::vector<std::string_view>()) {
-    const auto parts = Split(skipped.emplace_back(Trim(message)), '/');
-    if (parts.size() != 4 || !ParseInt<int32_t>(parts[2]) || !ParseInt<int64_t>(parts[3]))
-      return UsageError("--skip must be TOPIC/BROKER/QUEUE/OFFSET, as the mirror has printed it");
+    const auto parts = Split(Trim(message), '/');
+    const auto queue_id = parts.size() == 4 ? ParseInt<int32_t>(parts[2]) : std::nullopt;
+    const auto offset = queue_id ? ParseInt<int64_t>(parts[3]) : std::nullopt;
+    if (!offset) return UsageError("--skip must be TOPIC/BROKER/QUEUE/OFFSET, as the mirror has printed it");
+    skipped.emplace(MessageQueue{std::string(parts[0]), std::string(parts[1]), *queue_id}, *offset);
   }
   auto topics = ParseTopicPatterns(args.Text("topics"));
   if (!topics.ok()) return topics.status();
