@@ -474,7 +474,7 @@ int CheckRestart(const process::Program& program) {
                              store::CheckFormatLevel(env->files(), options.store_path_root_dir)}) {
     if (!step.ok()) obstacles.push_back(net::FailureToStart(step));
   }
-  const RunningBrokerFindings asked = AskRunningBroker(*env, options, {*listeners});
+  const net::RunningBrokerFindings asked = AskRunningBroker(*env, options, {*listeners});
   if (asked.obstacle) obstacles.push_back(*asked.obstacle);
   for (const std::string& warning : asked.warnings)
     std::fprintf(stderr, "mqbroker: warning: %s\n", warning.c_str());

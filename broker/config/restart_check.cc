@@ -115,12 +115,12 @@ std::vector<net::RestartObstacle> FindRestartObstacles(Env& env, BrokerOptions o
   return obstacles;
 }
 
-RunningBrokerFindings AskRunningBroker(Env& env, BrokerOptions options, const net::Predecessor& running) {
+net::RunningBrokerFindings AskRunningBroker(Env& env, BrokerOptions options,
+                                            const net::Predecessor& running) {
   const auto listener = std::ranges::find(running.listeners, options.listen_port, &Endpoint::port);
   if (listener == running.listeners.end() || !ResolveDefaults(env.identity(), options).ok()) return {};
   const Endpoint broker{net::IsWildcard(listener->host) ? "127.0.0.1" : listener->host, listener->port};
-  return {net::FindAclObstacle(env, ExposureOf(options), broker),
-          net::FindFilterWarnings(env, ExposureOf(options), broker)};
+  return net::AskRunningBroker(env, ExposureOf(options), broker);
 }
 
 }  // namespace orbitmq::broker

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <vector>
 
 #include "broker/config/broker_options.h"
@@ -29,13 +28,7 @@ std::vector<net::RestartObstacle> FindRestartObstacles(Env& env, BrokerOptions o
                                                        const net::Predecessor& running,
                                                        const std::optional<LogExtent>& log);
 
-struct RunningBrokerFindings {
-  std::optional<net::RestartObstacle> obstacle;
-  std::vector<std::string> warnings;
-};
-
-// Calls net::FindAclObstacle and net::FindFilterWarnings for the listener of `running` that serves clients.
-// Blocks.
-RunningBrokerFindings AskRunningBroker(Env& env, BrokerOptions options, const net::Predecessor& running);
+// Asks the listener of `running` that serves clients. Blocks.
+net::RunningBrokerFindings AskRunningBroker(Env& env, BrokerOptions options, const net::Predecessor& running);
 
 }  // namespace orbitmq::broker

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/base/strings.h"
+#include "common/config/config.h"
 #include "remoting/restart/filter_survey.h"
 #include "remoting/rpc/client_link.h"
 #include "remoting/stubs/route_resolver.h"
@@ -173,6 +174,38 @@ std::unique_ptr<Prober> NewProberOfOwnServer(Env& env, const Exposure& next) {
   return std::make_unique<Prober>(env, *tls, ServerSignerOf(access));
 }
 
+std::optional<RestartObstacle> FindAclObstacle(Prober& prober, const AccessOptions& next,
+                                               const Endpoint& broker) {
+  if (!next.enforced() || next.authorization.has_value()) return std::nullopt;
+  const auto text = prober.Call(&AdminStub::GetConfig, broker);
+  const auto entries = text.ok() ? ParseProperties(*text, broker.ToString()) : text.status();
+  if (!entries.ok()) return std::nullopt;
+  std::map<std::string, std::string> config;
+  for (const ConfigEntry& entry : *entries) config[entry.key] = entry.value;
+  if (config["authenticationEnabled"] != "true" || config["authorizationEnabled"] != "false")
+    return std::nullopt;
+  return RestartObstacle{"it would deny the users that have no ACL, whom it serves now",
+                         "create their ACLs and add authorizationEnabled=true, or add "
+                         "authorizationEnabled=false to let every user use every topic"};
+}
+
+std::vector<std::string> FindFilterWarnings(Prober& prober, const Endpoint& broker) {
+  const auto runtime = prober.Call(&AdminStub::GetRuntimeStats, broker);
+  if (runtime.ok() && runtime->table.contains(proto::kFilterHoldCountKey)) return {};
+  FilterSurvey survey{.incomplete = runtime.status()};
+  if (runtime.ok()) survey.Add(prober, broker);
+  std::vector<std::string> warnings;
+  for (const auto& [group, conflict] : survey.conflicts) {
+    if (conflict.empty()) continue;
+    warnings.push_back(StrCat("in consumer group ", Printable(group), ", ", conflict, "; ",
+                              kFilterSurveyEffect, "\n  ", kFilterSurveyRemedy));
+  }
+  if (!survey.incomplete.ok())
+    warnings.push_back(
+        StrCat("the consumer groups' filters are not all checked: ", survey.incomplete.text()));
+  return warnings;
+}
+
 }  // namespace
 
 RestartObstacle FailureToStart(const Status& why) {
@@ -195,39 +228,10 @@ std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& nex
   return obstacles;
 }
 
-std::optional<RestartObstacle> FindAclObstacle(Env& env, const Exposure& next, const Endpoint& broker) {
-  if (!next.access.enforced() || next.access.authorization.has_value()) return std::nullopt;
-  const auto prober = NewProberOfOwnServer(env, next);
-  if (!prober) return std::nullopt;
-  const auto config = prober->Call(&AdminStub::GetConfig, broker);
-  if (!config.ok()) return std::nullopt;
-  const auto lines = Split(*config, '\n');
-  if (std::ranges::count(lines, "authenticationEnabled=true") == 0 ||
-      std::ranges::count(lines, "authorizationEnabled=false") == 0) {
-    return std::nullopt;
-  }
-  return RestartObstacle{"it would deny the users that have no ACL, whom it serves now",
-                         "create their ACLs and add authorizationEnabled=true, or add "
-                         "authorizationEnabled=false to let every user use every topic"};
-}
-
-std::vector<std::string> FindFilterWarnings(Env& env, const Exposure& next, const Endpoint& broker) {
+RunningBrokerFindings AskRunningBroker(Env& env, const Exposure& next, const Endpoint& broker) {
   const auto prober = NewProberOfOwnServer(env, next);
   if (!prober) return {};
-  const auto runtime = prober->Call(&AdminStub::GetRuntimeStats, broker);
-  if (runtime.ok() && runtime->table.contains(proto::kFilterHoldCountKey)) return {};
-  FilterSurvey survey{.incomplete = runtime.status()};
-  if (runtime.ok()) survey.Add(*prober, broker);
-  std::vector<std::string> warnings;
-  for (const auto& [group, conflict] : survey.conflicts) {
-    if (conflict.empty()) continue;
-    warnings.push_back(StrCat("in consumer group ", Printable(group), ", ", conflict, "; ",
-                              kFilterSurveyEffect, "\n  ", kFilterSurveyRemedy));
-  }
-  if (!survey.incomplete.ok())
-    warnings.push_back(
-        StrCat("the consumer groups' filters are not all checked: ", survey.incomplete.text()));
-  return warnings;
+  return {FindAclObstacle(*prober, next.access, broker), FindFilterWarnings(*prober, broker)};
 }
 
 Status RestartVerdict(std::span<const RestartObstacle> obstacles, std::string_view config_file) {

@@ -42,14 +42,16 @@ struct Successor {
 std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& next,
                                                   const Predecessor& running);
 
-// An obstacle if the running `broker` has users but ignores ACLs, and the successor would apply them although
-// no option says so. Signs its request like a server. Blocks.
-std::optional<RestartObstacle> FindAclObstacle(Env& env, const Exposure& next, const Endpoint& broker);
+struct RunningBrokerFindings {
+  // The broker has users but ignores ACLs, and the successor would apply them although no option says so.
+  std::optional<RestartObstacle> obstacle;
+  // The consumer groups whose queues only the successor would hold. They are no obstacles, because the
+  // operator can only opt out afterwards.
+  std::vector<std::string> warnings;
+};
 
-// Warnings about the consumer groups whose queues the successor would hold, and the running `broker` does
-// not. They are no obstacles, because the operator can only opt out afterwards. Signs its requests like a
-// server. Blocks.
-std::vector<std::string> FindFilterWarnings(Env& env, const Exposure& next, const Endpoint& broker);
+// Signs its requests like a server. Blocks.
+RunningBrokerFindings AskRunningBroker(Env& env, const Exposure& next, const Endpoint& broker);
 
 // OK without obstacles. Otherwise kFailedPrecondition, with a line for each. `config_file` may be empty.
 Status RestartVerdict(std::span<const RestartObstacle> obstacles, std::string_view config_file);
