@@ -162,6 +162,7 @@ def joining_groups_serve_the_existing_clients(fixture):
     wanted = {"messageDelayLevel": "1s 9s", "autoCreateTopicEnable": "true", "authenticationEnabled": "false",
               "allowAnonymous": "true", "tls.server.mode": "permissive"}
     assert wanted.items() <= broker.items() and "newClusterBrokers" not in options("namesrv.conf"), broker
+    assert "authorizationEnabled" not in broker, "turning authentication on must turn ACLs on too"
     assert "broker-b" in fixture.run("clusterList", "--context", "secure").stdout
     shared = fixture.workdir / "joined/server.conf"
     shared.write_text(shared.read_text() + "tls.server.mode=enforcing\n")

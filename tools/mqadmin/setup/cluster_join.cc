@@ -105,12 +105,16 @@ Status AdoptJoinedOptions(SecurityDirectory& directory, const ClusterLayout& lay
       adopted.push_back({key, found->second, ""});
   }
   std::string options = EditProperties(DefaultOptions(kBrokerOptionsFile, layout), adopted);
+  auto shared = directory.Read("server.conf");
+  if (!shared.ok()) return shared.status();
   std::vector<ConfigEntry> shared_changes = {{"tls.server.mode", "permissive", ""}};
   if (joined.admin.access_key.empty()) {
     // The existing clients and tools have no credentials.
-    shared_changes.insert(shared_changes.end(), {{"authenticationEnabled", "false", ""},
-                                                 {"authorizationEnabled", "false", ""},
-                                                 {"allowAnonymous", "true", ""}});
+    shared_changes.insert(shared_changes.end(),
+                          {{"authenticationEnabled", "false", ""}, {"allowAnonymous", "true", ""}});
+    // A written "false" would keep ACLs off once the operator turns authentication on.
+    const std::string acls = RenderSetting("authorizationEnabled", "true");
+    if (const size_t at = shared->find(acls); at != std::string::npos) shared->erase(at, acls.size());
   } else {
     const auto admin = AccountValue(directory, net::kInnerCredentialsOption, joined.admin);
     if (!admin.ok()) return admin.status();
@@ -118,8 +122,6 @@ Status AdoptJoinedOptions(SecurityDirectory& directory, const ClusterLayout& lay
               RenderSetting(net::kInnerCredentialsOption.key, *admin));
   }
   if (Status added = directory.Add(kBrokerOptionsFile, options); !added.ok()) return added;
-  const auto shared = directory.Read("server.conf");
-  if (!shared.ok()) return shared.status();
   return directory.Update("server.conf", EditProperties(*shared, shared_changes));
 }
 
