@@ -5,7 +5,6 @@ A probe sends messages before a round's faults, and returns the function that ch
 be repeated after an error, so each attempt has its own `token`, with which its bodies begin.
 """
 
-import struct
 import time
 
 from harness import wire
@@ -58,8 +57,7 @@ def filters(master, token, _):
 
 def batch_topic(master, token, _):
     bodies = [f"{token} {number}".encode() for number in range(COUNT)]
-    batch = b"".join(struct.pack(">5i", 22 + len(body), 0, 0, 0, len(body)) + body + b"\0\0"
-                     for body in bodies)
+    batch = wire.batch((body, {}) for body in bodies)
     reply = succeeded(wire.send(master, "batches", batch, {"UNIQ_KEY": token}, batch="true"))
 
     def check(master):

@@ -333,6 +333,16 @@ def create_topic(connection, topic, queues, **more):
     )
 
 
+def batch(messages):
+    """Encodes pairs of a body and its properties as a batch body."""
+    encoded = b''
+    for body, pairs in messages:
+        text = properties(pairs).encode()
+        rest = body + struct.pack('>h', len(text)) + text
+        encoded += struct.pack('>5i', 20 + len(rest), 0, 0, 0, len(body)) + rest
+    return encoded
+
+
 def parse_batch(body):
     """Parses a batch body into messages, each with size, magic, crc, flag, body and properties."""
     messages, at = [], 0

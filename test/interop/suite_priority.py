@@ -3,7 +3,6 @@
 
 import contextlib
 import json
-import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -151,9 +150,7 @@ def queue_choice(pair):
     commit = {'producerGroup': 'P', 'topic': topic.name, 'commitOrRollback': 8, 'msgId': 'half'}
     commit.update(tranStateTableOffset=half['queueOffset'], commitLogOffset=int(half['msgId'][-16:], 16))
     popping.call(pair.broker, END_TRANSACTION, {**commit, 'fromTransactionCheck': 'false'})
-    pairs = wire.properties({PRIORITY: '3'}).encode()
-    entry = struct.pack('>iiiii5sh', 27 + len(pairs), 0, 0, 0, 5, b'batch', len(pairs)) + pairs
-    topic.send(entry, {}, batch='true')
+    topic.send(wire.batch([(b'batch', {PRIORITY: '3'})]), {}, batch='true')
     topic.await_total(10)
     with wire.Connection(pair.broker) as connection:
         stored = {

@@ -10,7 +10,6 @@ test/e2e/mirror_ledger.py kills the mirror and the masters of secured clusters.
 import json
 import pathlib
 import signal
-import struct
 import sys
 import time
 import zlib
@@ -34,12 +33,6 @@ def numbered(first, end, prefix="m"):
     return [f"{prefix}{number}".encode() for number in range(first, end)]
 
 
-def batch_of(entries):
-    packed = [(body, wire.properties(pairs).encode()) for body, pairs in entries]
-    return b"".join(struct.pack(">5i", 22 + len(body) + len(text), 0, 0, 0, len(body)) + body
-                    + struct.pack(">h", len(text)) + text for body, text in packed)
-
-
 def half_message(site, body):
     """Sends a half message, and returns the header that commits it."""
     sent = site.call(*wire.send_request("t", body, {"TRAN_MSG": "true", "PGROUP": "P", "UNIQ_KEY": "tx"},
@@ -61,7 +54,7 @@ def copies_keep_what_consumers_see(sandbox):
     a.send("t", [bytes(4 << 20)])
     entries = [(b"", {"UNIQ_KEY": "empty"}), (b"no id", {})]
     entries += [(body, {"UNIQ_KEY": body.decode()}) for body in numbered(0, 3000)]
-    assert a.call(*wire.send_request("t", batch_of(entries), {}, batch="true")).code == 0
+    assert a.call(*wire.send_request("t", wire.batch(entries), {}, batch="true")).code == 0
     assert a.call(END_TRANSACTION, half_message(a, b"committed")).code == 0
     assert a.call(*wire.send_request("t", b"timer", {"TIMER_DELAY_MS": "1"})).code == 0
     assert a.call(*wire.send_request("t", b"delayed", {"DELAY": "1"})).code == 0
@@ -439,7 +432,7 @@ def bad_input_names_its_cause(sandbox):
             (("run", *link.words[:-1], "x*", "--once"), 1, "no topic of the source matches")):
         assert text in link.admin.run("mirror", *words, code=code).stderr, words
     for times in ("1", "1,x", "1,2,3"):
-        reply = b.call(*wire.send_request("t", batch_of([(b"x", {"UNIQ_KEY": "x"})] * 2), {}, batch="true",
+        reply = b.call(*wire.send_request("t", wire.batch([(b"x", {"UNIQ_KEY": "x"})] * 2), {}, batch="true",
                                           orbitmqMixed="true", orbitmqBornTimes=times))
         assert reply.code == MESSAGE_ILLEGAL, reply
 

@@ -16,10 +16,10 @@ import tempfile
 
 sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../tools"]
 
+import release_features_3  # noqa: F401 (registers its features)
 from harness import Report
 from release_cluster import ReleaseCluster
 from release_features import FEATURES
-from release_features_3 import FEATURES_3
 
 # The name of each run, and the directory in the archive that it uses.
 RUNS = {"single": "single", "restored": "single", "light": "light", "replicated": "replicated",
@@ -41,14 +41,14 @@ def stop(cluster):
 
 
 def verify(report, archive, run):
-    prefix, features = f"{archive.name.removesuffix('.tar.xz')} {run}", FEATURES | FEATURES_3
+    prefix = f"{archive.name.removesuffix('.tar.xz')} {run}"
     with report.guard(prefix), tempfile.TemporaryDirectory() as workdir:
         with tarfile.open(archive) as files:
             files.extractall(workdir, [file for file in files if file.name.split("/")[0] == RUNS[run]])
         with contextlib.closing(ReleaseCluster(sys.argv[1], f"{workdir}/{RUNS[run]}")) as cluster:
             if report.case(f"{prefix} starts", start, cluster, run):
                 for name, facts in json.loads((cluster.workdir / "features.json").read_text()).items():
-                    report.case(f"{prefix} {name}", features[name].verify, cluster, facts)
+                    report.case(f"{prefix} {name}", FEATURES[name].verify, cluster, facts)
                 report.case(f"{prefix} stops with intact stores", stop, cluster)
 
 

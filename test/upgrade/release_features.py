@@ -8,7 +8,6 @@ No result may depend on the date. Each deadline is therefore either SOON_SECONDS
 """
 
 import json
-import struct
 import zlib
 
 from harness import check, eventually, wire
@@ -24,7 +23,8 @@ POP_LITE, SUBSCRIBE_LITE = 200070, 200071
 FEATURES = {}
 
 
-def feature(kind):
+def feature(kind, level=1):
+    kind.level = level  # The format level that the feature needs.
     FEATURES[kind.__name__] = kind()
     return kind
 
@@ -185,8 +185,7 @@ class Options:
 @feature
 class BatchTopic:
     def send(self, cluster, *texts):
-        body = b"".join(struct.pack(">5i", 22 + len(text), 0, 0, 0, len(text)) + text + b"\0\0"
-                        for text in texts)
+        body = wire.batch((text, {}) for text in texts)
         return cluster.send("Batches", body, {"UNIQ_KEY": "batch"}, batch="true")
 
     def write(self, cluster):

@@ -1,20 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The features that came with format level 3. The rules of release_features.py apply."""
 
+import functools
 import json
-import struct
 
 from harness import eventually, wire
 from release_cluster import ADMIN, PASSWORD, PORTS, address, equal
-from release_features import GET_GROUPS, GET_TOPICS, SEND_BACK, has, log_offset, prints, table
+from release_features import GET_GROUPS, GET_TOPICS, SEND_BACK, feature, has, log_offset, prints, table
 
 VIEW_MESSAGE = 33
-FEATURES_3 = {}
-
-
-def feature_3(kind):
-    FEATURES_3[kind.__name__] = kind()
-    return kind
+feature_3 = functools.partial(feature, level=3)
 
 
 @feature_3
@@ -46,16 +41,11 @@ class Namespaces:
 class PackedBatches:
     BODIES = [f"packed-{number}" for number in range(6)]
 
-    @staticmethod
-    def entry(number, text):
-        properties = wire.properties({"UNIQ_KEY": f"{number:032X}", "KEYS": f"key-{number}",
-                                      "TAGS": ("even", "odd")[number % 2]}).encode()
-        rest = text.encode() + struct.pack(">h", len(properties)) + properties
-        return struct.pack(">5i", 20 + len(rest), 0, 0, 0, len(text)) + rest
-
     def write(self, cluster):
         cluster.create_topic("Packed")
-        body = b"".join(self.entry(*message) for message in enumerate(self.BODIES))
+        body = wire.batch((text.encode(), {"UNIQ_KEY": f"{number:032X}", "KEYS": f"key-{number}",
+                                           "TAGS": ("even", "odd")[number % 2]})
+                          for number, text in enumerate(self.BODIES))
         ids = cluster.send("Packed", body, batch="true")["msgId"].split(",")
         # Only the messages of one record have consecutive log offsets.
         equal(log_offset({"msgId": ids[-1]}) - log_offset({"msgId": ids[0]}), len(ids) - 1)

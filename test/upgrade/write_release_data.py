@@ -16,11 +16,11 @@ import time
 
 sys.path[1:1] = [f"{sys.path[0]}/..", f"{sys.path[0]}/../tools"]
 
+import release_features_3  # noqa: F401 (registers its features)
 from harness import check, isolate
 from harness.network import execute, ip
 from release_cluster import ADMIN, BROKER_NAME, PASSWORD, PORTS, SOON_SECONDS, ReleaseCluster, address
 from release_features import DELAY_LEVELS, DISTANT_DAYS, FEATURES
-from release_features_3 import FEATURES_3
 
 # A backup records its host and directory, so the script uses neutral ones in private namespaces.
 HOST, ROOT = "example", pathlib.Path("/var/opt")
@@ -86,9 +86,11 @@ def write(binaries, directory, namesrvs, brokers, features, kill):
         cluster.start()
         level = min(server["formatLevelMax"] for server in cluster.json("formatLevel")["servers"])
         cluster.run("raiseFormatLevel", "--level", level, "--yes")
-        facts = {name: feature.write(cluster) for name, feature in FEATURES_3.items() if name in features}
+        chosen = {name: kind for name, kind in FEATURES.items() if name in features and kind.level <= level}
+        # These take their time, so they precede the features whose messages become due.
+        facts = {name: kind.write(cluster) for name, kind in chosen.items() if kind.level == 3}
         began = time.monotonic()
-        facts |= {name: feature.write(cluster) for name, feature in FEATURES.items() if name in features}
+        facts |= {name: kind.write(cluster) for name, kind in chosen.items() if name not in facts}
         if kill:
             time.sleep(OFFSETS_SAVED_SECONDS)
             # It is verified first, because it ends a transaction that the others do not expect.
@@ -119,7 +121,6 @@ def main():
     # Tiered storage has a broker of its own, because the other features need their local log.
     write(binaries, ROOT / "tiered", ["n0"], ["b0"], {"TieredStorage"}, kill)
     local = set(FEATURES) - {"TieredStorage", "LastWrites"}
-    local |= set(FEATURES_3) if release != "0.2.0" else set()
     # Replicas and controllers can replace a file that a release fails to read. A single broker cannot.
     write(binaries, ROOT / "single", ["n0"], ["b0"], local - {"Elections", "LightQueues", "LiteTopics"}, kill)
     # With light queues, a broker keeps all committed offsets in a different file.
