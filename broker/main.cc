@@ -469,12 +469,13 @@ int CheckRestart(const process::Program& program) {
                  static_cast<uint16_t>(std::max(1, FLAGS_namesrv_port))}
             .ToString();
   }
-  auto obstacles = FindRestartObstacles(*env, options, {*listeners}, ReadLogExtent(env->files(), options));
+  const net::Predecessor running{.listeners = *listeners, .port = options.listen_port};
+  auto obstacles = FindRestartObstacles(*env, options, running, ReadLogExtent(env->files(), options));
   for (const Status& step : {ReadConsoleFlags(options).status(), LocateStore(env->files(), *config),
                              store::CheckFormatLevel(env->files(), options.store_path_root_dir)}) {
     if (!step.ok()) obstacles.push_back(net::FailureToStart(step));
   }
-  const net::RunningBrokerFindings asked = AskRunningBroker(*env, options, {*listeners});
+  const net::RunningBrokerFindings asked = AskRunningBroker(*env, options, running);
   if (asked.obstacle) obstacles.push_back(*asked.obstacle);
   for (const std::string& warning : asked.warnings)
     std::fprintf(stderr, "mqbroker: warning: %s\n", warning.c_str());

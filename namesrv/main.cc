@@ -65,7 +65,10 @@ int CheckRestart(const process::Program& program) {
              listed.ok() && !options->access.cluster_key_file.empty()) {
     next.peers = *listed;  // They have the users.
   }
-  const Status verdict = net::RestartVerdict(net::FindRestartObstacles(*env, next, {*listeners}), FLAGS_c);
+  const net::Predecessor running{.listeners = *listeners,
+                                 .port = options->listen_port,
+                                 .config_query = proto::RequestCode::kGetNamesrvConfig};
+  const Status verdict = net::RestartVerdict(net::FindRestartObstacles(*env, next, running), FLAGS_c);
   return verdict.ok() ? 0 : Fail(verdict);
 }
 

@@ -117,10 +117,8 @@ std::vector<net::RestartObstacle> FindRestartObstacles(Env& env, BrokerOptions o
 
 net::RunningBrokerFindings AskRunningBroker(Env& env, BrokerOptions options,
                                             const net::Predecessor& running) {
-  const auto listener = std::ranges::find(running.listeners, options.listen_port, &Endpoint::port);
-  if (listener == running.listeners.end() || !ResolveDefaults(env.identity(), options).ok()) return {};
-  const Endpoint broker{net::IsWildcard(listener->host) ? "127.0.0.1" : listener->host, listener->port};
-  return net::AskRunningBroker(env, ExposureOf(options), broker);
+  if (!ResolveDefaults(env.identity(), options).ok()) return {};
+  return net::AskRunningBroker(env, ExposureOf(options), running);
 }
 
 }  // namespace orbitmq::broker

@@ -28,7 +28,7 @@ std::vector<net::RestartObstacle> FindRestartObstacles(Env& env, BrokerOptions o
                                                        const net::Predecessor& running,
                                                        const std::optional<LogExtent>& log);
 
-// Asks the listener of `running` that serves clients. Blocks.
+// `options` are as above. Blocks.
 net::RunningBrokerFindings AskRunningBroker(Env& env, BrokerOptions options, const net::Predecessor& running);
 
 }  // namespace orbitmq::broker

@@ -58,7 +58,10 @@ int CheckRestart(const process::Program& program) {
   const auto peers = PeersOf(options);
   if (!peers.ok()) return fail(peers.status());
   const net::Successor next{.server = ExposureOf(options, host), .peers = AddressesOf(*peers)};
-  const Status verdict = net::RestartVerdict(net::FindRestartObstacles(*env, next, {*listeners}), FLAGS_c);
+  const net::Predecessor running{.listeners = *listeners,
+                                 .port = peers->at(options.self_id).port,
+                                 .config_query = proto::RequestCode::kGetControllerConfig};
+  const Status verdict = net::RestartVerdict(net::FindRestartObstacles(*env, next, running), FLAGS_c);
   return verdict.ok() ? 0 : fail(verdict);
 }
 

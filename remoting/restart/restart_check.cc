@@ -14,6 +14,7 @@
 #include "remoting/restart/filter_survey.h"
 #include "remoting/rpc/client_link.h"
 #include "remoting/stubs/route_resolver.h"
+#include "remoting/stubs/stub_call.h"
 
 namespace orbitmq::net {
 namespace {
@@ -44,17 +45,17 @@ class Prober final {
         .get();
   }
 
+  std::future<Result<proto::Command>> Send(int32_t code, const Endpoint& to) {
+    return Start<proto::Command>([this, code, to](Completion<proto::Command> done) {
+      rpc_->Call(to, BareRequest(code), kProbeTimeout, std::move(done));
+    });
+  }
+
   // The peers to which a request could not be sent. A missing response is no failure, because Apache's 4.x
   // brokers ignore pings.
   std::map<Endpoint, Status> FailuresOf(const std::set<Endpoint>& peers) {
     std::map<Endpoint, std::future<Result<proto::Command>>> replies;
-    for (const Endpoint& peer : peers) {
-      replies[peer] = Start<proto::Command>([this, &peer](Completion<proto::Command> done) {
-        proto::Command ping;
-        ping.code = kPingRequestCode;
-        rpc_->Call(peer, std::move(ping), kProbeTimeout, std::move(done));
-      });
-    }
+    for (const Endpoint& peer : peers) replies[peer] = Send(kPingRequestCode, peer);
     std::map<Endpoint, Status> failures;
     for (auto& [peer, reply] : replies) {
       if (const Status status = reply.get().status(); status.code() == StatusCode::kUnavailable)
@@ -174,6 +175,27 @@ std::unique_ptr<Prober> NewProberOfOwnServer(Env& env, const Exposure& next) {
   return std::make_unique<Prober>(env, *tls, ServerSignerOf(access));
 }
 
+std::optional<Endpoint> AddressOf(const Predecessor& running) {
+  const auto listener = std::ranges::find(running.listeners, running.port, &Endpoint::port);
+  if (listener == running.listeners.end()) return std::nullopt;
+  return Endpoint{IsWildcard(listener->host) ? "127.0.0.1" : listener->host, listener->port};
+}
+
+bool BlamesClusterKey(std::string_view error) { return error.find("same clusterKeyFile") != error.npos; }
+
+// The running server stands in for its peers, because it accepts the same keys.
+void CheckClusterKey(Env& env, const Exposure& next, const Predecessor& running,
+                     std::vector<RestartObstacle>& obstacles) {
+  const auto server = next.access.cluster_key_file.empty() ? std::nullopt : AddressOf(running);
+  const auto prober = server ? NewProberOfOwnServer(env, next) : nullptr;
+  if (!prober) return;
+  const auto reply = prober->Send(running.config_query, *server).get();
+  if (!reply.ok() || !BlamesClusterKey(reply->remark)) return;
+  obstacles.push_back({"it would sign with another cluster key than it does now, and be rejected",
+                       "restore clusterKeyFile; if the file is unchanged, but has a byte-order mark or CRLF, "
+                       "restart all servers together"});
+}
+
 std::optional<RestartObstacle> FindAclObstacle(Prober& prober, const AccessOptions& next,
                                                const Endpoint& broker) {
   if (!next.enforced() || next.authorization.has_value()) return std::nullopt;
@@ -192,6 +214,7 @@ std::optional<RestartObstacle> FindAclObstacle(Prober& prober, const AccessOptio
 std::vector<std::string> FindFilterWarnings(Prober& prober, const Endpoint& broker) {
   const auto runtime = prober.Call(&AdminStub::GetRuntimeStats, broker);
   if (runtime.ok() && runtime->table.contains(proto::kFilterHoldCountKey)) return {};
+  if (BlamesClusterKey(runtime.status().text())) return {};  // That is an obstacle already.
   FilterSurvey survey{.incomplete = runtime.status()};
   if (runtime.ok()) survey.Add(prober, broker);
   std::vector<std::string> warnings;
@@ -225,13 +248,15 @@ std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& nex
   } else {
     CheckCertificates(env, next, obstacles);
   }
+  CheckClusterKey(env, next.server, running, obstacles);
   return obstacles;
 }
 
-RunningBrokerFindings AskRunningBroker(Env& env, const Exposure& next, const Endpoint& broker) {
-  const auto prober = NewProberOfOwnServer(env, next);
+RunningBrokerFindings AskRunningBroker(Env& env, const Exposure& next, const Predecessor& running) {
+  const auto broker = AddressOf(running);
+  const auto prober = broker ? NewProberOfOwnServer(env, next) : nullptr;
   if (!prober) return {};
-  return {FindAclObstacle(*prober, next.access, broker), FindFilterWarnings(*prober, broker)};
+  return {FindAclObstacle(*prober, next.access, *broker), FindFilterWarnings(*prober, *broker)};
 }
 
 Status RestartVerdict(std::span<const RestartObstacle> obstacles, std::string_view config_file) {

@@ -2,6 +2,7 @@
 // Finds out, while a server still runs, what would go wrong if this program replaced it (decision 0193).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <span>
@@ -11,6 +12,7 @@
 
 #include "common/env/env.h"
 #include "remoting/access/exposure.h"
+#include "remoting/protocol/codes.h"
 
 namespace orbitmq::net {
 
@@ -25,6 +27,8 @@ struct Predecessor {
   std::vector<Endpoint> listeners{};
   // It is Apache's, and its access options have yet to be converted, so they are not validated.
   bool converts_users = false;
+  int32_t port = 0;  // Where it answers requests. Unless that is among `listeners`, it is asked nothing.
+  int32_t config_query = proto::RequestCode::kGetBrokerConfig;  // It needs a signature.
 };
 
 // The configuration of the server that would replace it.
@@ -37,8 +41,9 @@ struct Successor {
   std::string embedded_namesrv{};
 };
 
-// Checks that the successor would start, stay on the network, and accept its peers' certificates. It reads
-// the successor's keys, and sends each peer an unsigned request. A peer that is down is no obstacle. Blocks.
+// Checks that the successor would start, stay on the network, keep the cluster key, and accept its peers'
+// certificates. It reads the successor's keys, and sends each peer an unsigned request and the predecessor a
+// signed one. A peer that is down is no obstacle. Blocks.
 std::vector<RestartObstacle> FindRestartObstacles(Env& env, const Successor& next,
                                                   const Predecessor& running);
 
@@ -51,7 +56,7 @@ struct RunningBrokerFindings {
 };
 
 // Signs its requests like a server. Blocks.
-RunningBrokerFindings AskRunningBroker(Env& env, const Exposure& next, const Endpoint& broker);
+RunningBrokerFindings AskRunningBroker(Env& env, const Exposure& next, const Predecessor& running);
 
 // OK without obstacles. Otherwise kFailedPrecondition, with a line for each. `config_file` may be empty.
 Status RestartVerdict(std::span<const RestartObstacle> obstacles, std::string_view config_file);

@@ -157,6 +157,20 @@ def broker_that_would_begin_to_apply_acls_is_found(site):
 
 
 @case
+def server_that_would_sign_with_another_key_is_found(site):
+    for name, digits in (("same", "0123456789abcdef"), ("first", "0123456789abcdef"), ("other", "7" * 16)):
+        (site.home / f"{name}.key").touch(0o600)
+        (site.home / f"{name}.key").write_text(digits * 4)
+    for program, *lines in (("mqnamesrv",), ("mqcontroller", *CONTROLLER), ("mqbroker",)):
+        lines += [LOCAL, "authenticationEnabled=true"]
+        server = Server(site, program, *lines, "clusterKeyFile=first.key")
+        output = server.check(*lines, "clusterKeyFile=other.key")
+        assert "would sign with another cluster key" in output and "warning" not in output, output
+        server.check(*lines, "clusterKeyFile=same.key", code=0)
+        assert server.process.stop() == 0
+
+
+@case
 def broker_with_a_ca_does_not_register_with_an_impostor(site):
     Server(site, "mqnamesrv")
     broker = Server(site, "mqbroker", "namesrvAddr=127.0.0.1:9876", "brokerName=verifying", "tls.enable=true",
