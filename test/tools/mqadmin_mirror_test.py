@@ -426,6 +426,8 @@ def bad_input_names_its_cause(sandbox):
             (("move", *link.words), 2, "-g is required"),
             (("check", *link.words, "--once"), 2, "applies only to run"),
             (("run", *link.words, "--skip", "t/5"), 2, "TOPIC/BROKER/QUEUE/OFFSET"),
+            *((("run", *link.words, "--once", "--skip", f"t/a/0/1,{entry}"), 2, f"not '{entry}'")
+              for entry in ("t/a/0/-1", "t/a/-1/1", "/a/0/1", "t//0/1")),
             (("run", *link.words[:-1], "t,"), 2, "neither a topic nor a prefix"),
             (("run", *link.words[:-1], "%DLQ%g"), 2, "cannot be mirrored"),
             (("run", *link.words[:-1], "t,missing", "--once"), 1, "missing"),

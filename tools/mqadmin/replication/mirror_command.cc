@@ -227,7 +227,11 @@ Result<MirrorOptions> ReadMirrorOptions(const Arguments& args) {
     const auto parts = Split(Trim(message), '/');
     const auto queue_id = parts.size() == 4 ? ParseInt<int32_t>(parts[2]) : std::nullopt;
     const auto offset = queue_id ? ParseInt<int64_t>(parts[3]) : std::nullopt;
-    if (!offset) return UsageError("--skip must be TOPIC/BROKER/QUEUE/OFFSET, as the mirror has printed it");
+    if (!offset || *offset < 0 || *queue_id < 0 || parts[0].empty() || parts[1].empty()) {
+      return UsageError(
+          StrCat("--skip must be TOPIC/BROKER/QUEUE/OFFSET, as the mirror has printed it, not '",
+                 Printable(message), "'"));
+    }
     skipped.emplace(MessageQueue{std::string(parts[0]), std::string(parts[1]), *queue_id}, *offset);
   }
   auto topics = ParseTopicPatterns(args.Text("topics"));
