@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <iterator>
 #include <string_view>
+#include <utility>
 
 #include "common/base/strings.h"
 #include "remoting/protocol/bodies/cluster/unsaved_config.h"
@@ -116,7 +117,16 @@ void ExamineUnsafeSettings(const ClusterSnapshot& snapshot, FindingList& finding
     add(WrittenTlsSettings(server.config), server.address);
   for (const auto& [address, config] : snapshot.controller_configs)
     add(WrittenTlsSettings(config), StrCat("controller ", address));
-  for (const BrokerSnapshot& broker : snapshot.brokers) add(WrittenSettings(broker), LocationOf(broker));
+  for (const BrokerSnapshot& broker : snapshot.brokers) {
+    for (Finding& finding : UnsafeSettings(WrittenSettings(broker), LocationOf(broker))) {
+      // A deleted line would return, because the switch before a restart passes on the running role.
+      if (finding.what.starts_with("brokerRole=")) {
+        finding.remedy = StrCat("unless you want that, run mqadmin updateBrokerConfig -b ",
+                                ShellWord(broker.address), " -k brokerRole -v SYNC_MASTER");
+      }
+      findings.push_back(std::move(finding));
+    }
+  }
 }
 
 }  // namespace orbitmq::tools

@@ -27,7 +27,7 @@ UnsavedSettingWarning DescribeUnsaved(size_t server, const std::string& file,
                             ShellWord(StrCat(setting.key, "=", setting.value)),
                             ", or with -c and a file that has this line");
   } else {
-    warning.remedy = StrCat("set ", line, " in ", path,
+    warning.remedy = StrCat("to keep it, set ", line, " in ", path,
                             "; the server could not write that file, or the file was edited afterwards");
   }
   return warning;

@@ -83,5 +83,19 @@ TEST(UnsafeSettings, RunningServers_AreJudgedOnlyByWhatIsWritten) {
             (SettingLines{"tls.client.authServer=false", "sendWithoutWaitEnable=true"}));
 }
 
+TEST(UnsafeSettings, RunningAsyncMaster_IsChangedAtRunTime) {
+  ClusterSnapshot snapshot;
+  snapshot.brokers.push_back(
+      {.cluster = "c",
+       .name = "a",
+       .address = "a:10911",
+       .config = {{"brokerRole", "ASYNC_MASTER"}, {"orbitmqWrittenOptions", "brokerRole"}}});
+  FindingList findings;
+  ExamineUnsafeSettings(snapshot, findings);
+  ASSERT_EQ(findings.size(), 1U);
+  EXPECT_TRUE(findings[0].remedy.ends_with("updateBrokerConfig -b a:10911 -k brokerRole -v SYNC_MASTER"))
+      << findings[0].remedy;
+}
+
 }  // namespace
 }  // namespace orbitmq::tools
