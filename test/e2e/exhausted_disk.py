@@ -7,6 +7,7 @@ usage: exhausted_disk.py MQNAMESRV MQBROKER tmpfs|xfs|btrfs [CASE...]
 The simulator cannot show these cases, because its files are not sparse.
 """
 
+import contextlib
 import mmap
 import pathlib
 import shutil
@@ -61,6 +62,15 @@ class Site(Sandbox):
         self.put("filler")
         overhead = self.log_end() - before - 1
         self.put("filler", mmap.PAGESIZE - (self.log_end() + overhead) % mmap.PAGESIZE)
+
+    def await_checkpoint(self):
+        checkpoint, end = pathlib.Path(self.disk.path, "orbitmq/checkpoint"), self.log_end().to_bytes(8)
+
+        def covers_log():
+            with contextlib.suppress(FileNotFoundError):  # It is being replaced.
+                return end in checkpoint.read_bytes()
+
+        until(covers_log, what="the checkpoint covers the log")
 
     def pop_and_ack(self):
         self.put("popped")
@@ -143,6 +153,7 @@ def restart_serves_reads_and_deletes_expired_segments(site, end_process):
         site.disk.exhaust()
         site.start_broker()
         assert len(wire.read_queue(site.connection, "orders", "G")) == 20
+        site.await_checkpoint()  # The reserve that it needs is released only once.
         site.disk.exhaust()
     site.connection.call(UPDATE_CONFIG, body=b"fileReservedTime=0\n")
     until(lambda: not site.first_segment.exists(), what="the first segment is deleted")
