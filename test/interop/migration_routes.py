@@ -191,6 +191,10 @@ def master_slave_pair_is_swapped_under_its_old_nameserver(site):
                "slave": site.start_broker(hosts["slave"], "slave", brokerRole="SLAVE", brokerId=1,
                                           regionId="华东")}
     site.await_listing(r"(?s)broker-a +0.*broker-a +1")
+    # Apache's 4.9.7 fails this request until it has taken the first sample of its rates.
+    for host in hosts.values():
+        status = ("brokerStatus", "-b", f"{host.address}:10911")
+        until(lambda: "commitLogMaxOffset" in site.mqadmin(*status, code=None), SECONDS, interval=1)
     misread = site.mqadmin("doctor", "--broker-conf", "conf/slave.conf", code=None)
     assert "another regionId" in misread and "Latin-1" in misread, misread
     conf = site.home / "conf/slave.conf"
