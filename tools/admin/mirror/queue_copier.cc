@@ -278,7 +278,7 @@ Async<Done> QueueCopier::CopyPage(QueuePage page) {
   const int64_t first = page.messages.empty() ? page.next : page.messages.front().queue_offset.value;
   Pass(first, kNoStoreTime, first - position().next);
   const auto is_skipped = [this](const MessageView& message) {
-    return context_.skipped.contains({source_, message.queue_offset.value});
+    return !context_.skipped.empty() && context_.skipped.contains({source_, message.queue_offset.value});
   };
   page.messages.erase(std::ranges::find_if(page.messages, is_skipped), page.messages.end());
   if (page.messages.empty()) co_return Done{};
