@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include <yaml-cpp/emitterstyle.h>
 #include <yaml-cpp/eventhandler.h>
 #include <yaml-cpp/yaml.h>
 
