@@ -9,6 +9,7 @@
 #include "common/message/message_properties.h"
 #include "common/message/names.h"
 #include "common/message/sys_flag.h"
+#include "remoting/protocol/bodies/cluster/server_version.h"
 #include "remoting/protocol/bodies/groups/pop_codec.h"
 #include "store/api/packed_batch.h"
 #include "test/broker/broker_fixture.h"
